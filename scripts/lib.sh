@@ -7,6 +7,10 @@ s3_server=${XDG_CACHE_HOME:-${HOME:-}/.cache}/regionfs/s3/bin/minio
 # shellcheck disable=SC2034
 regionfs=$top/scripts/regionfs
 
+# Where setup.d/maven puts Maven, on a machine whose own is too old.
+own_maven=${XDG_CACHE_HOME:-${HOME:-}/.cache}/regionfs/maven
+PATH=$own_maven/bin:$PATH
+
 # The same sorting, messages and file names whatever the caller's locale.
 export LC_ALL=C.UTF-8
 # A build is over before the optimising compiler would pay.
@@ -145,6 +149,13 @@ processors() {
   for part in $(sed -n 's/^Cpus_allowed_list:[[:space:]]*//p' /proc/self/status | tr ',' ' '); do
     seq "${part%-*}" "${part#*-}"
   done
+}
+
+has_jdk() {
+  local version
+  command -v javac >/dev/null || return 1
+  version=$(javac -version 2>&1 | sed -n 's/^javac \([0-9]*\).*/\1/p')
+  [ "${version:-0}" -ge 25 ]
 }
 
 has_compiler() { command -v make >/dev/null && command -v cc >/dev/null; }

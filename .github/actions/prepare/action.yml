@@ -3,16 +3,14 @@ description: Installs what the scripts cannot get from the distribution.
 runs:
   using: composite
   steps:
-    # The last JDK builds. scripts/package finds the newest in /usr/lib/jvm.
     - uses: actions/setup-java@v5
       with:
         distribution: temurin
-        java-version: |
-          25
-          17
+        java-version: 25
     - uses: mamba-org/setup-micromamba@v2
     - shell: bash
       run: |
+        # Other users have neither this PATH nor JAVA_HOME.
         sudo mkdir -p /usr/lib/jvm
         sudo ln -s "$JAVA_HOME_25_X64" /usr/lib/jvm/regionfs-25
         # The guests have kernels of Debian.

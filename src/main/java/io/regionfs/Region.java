@@ -229,7 +229,7 @@ public final class Region implements AutoCloseable {
     checkWord(offset);
     MemoryBatch batch = take();
     batch.writeWord(offset, value);
-    long unused = finish(batch, this);
+    var _ = finish(batch, this);
   }
 
   /**
@@ -325,7 +325,7 @@ public final class Region implements AutoCloseable {
           ? memory.await(WordCall.load(offset).waitingFor(until), found, polling.nanosLeft())
           : pollWord(offset, until, polling, Long.MAX_VALUE);
     } catch (FsException e) {
-      RemoteMemory unused = memory(); // fails if the region was closed
+      var _ = memory(); // fails if the region was closed
       throw RegionException.of(e);
     }
   }
@@ -351,7 +351,7 @@ public final class Region implements AutoCloseable {
   public boolean awaitChange(
       long offset, RegionBuffer known, int position, int length, Duration timeout)
       throws IOException, InterruptedException {
-    long unused = addressIn(known, position, length, true);
+    var _ = addressIn(known, position, length, true);
     ByteBuffer bytes = known.bytes().duplicate().order(ByteOrder.LITTLE_ENDIAN).clear();
     long before = XxHash64.of(bytes, position, length, 0);
     ChangePolling polling = new ChangePolling(timeout);

@@ -63,7 +63,7 @@ public final class RegionBatch {
   private RegionBatch add(
       boolean write, long offset, RegionBuffer buffer, int position, int length) {
     Region.checkOffset(offset);
-    long unused = region.addressIn(buffer, position, length, !write);
+    var _ = region.addressIn(buffer, position, length, !write);
     if (length > 0) {
       if (size == operations.size()) {
         operations.add(new Operation(buffer));

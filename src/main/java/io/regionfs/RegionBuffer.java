@@ -73,7 +73,7 @@ public final class RegionBuffer implements AutoCloseable {
     if (closed) {
       throw new IllegalStateException("the buffer is closed");
     }
-    if (user != fabric) {
+    if (!user.equals(fabric)) {
       throw new IllegalArgumentException(
           "the buffer was registered with a region of another file system");
     }

@@ -115,7 +115,7 @@ public final class RegionRecords implements AutoCloseable {
    * @param from the bytes from its position on; the position moves behind them
    */
   public void write(long index, ByteBuffer from) throws IOException {
-    boolean unused = write(index, RecordAccess.ANY, from);
+    var _ = write(index, RecordAccess.ANY, from);
   }
 
   /**

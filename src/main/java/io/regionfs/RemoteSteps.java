@@ -69,7 +69,7 @@ final class RemoteSteps implements Steps {
 
   @Override
   public void run() throws IOException {
-    RemoteMemory unused = region.memory(); // fails if the region is closed
+    var _ = region.memory(); // fails if the region is closed
     memory.executeOverOneConnection(batch);
     connection = batch.connection();
   }

@@ -263,11 +263,10 @@ class ArchitectureTest {
             outside.stream()
                 .flatMap(user -> user.getDirectDependenciesFromSelf().stream())
                 .filter(use -> use.getTargetClass().getPackageName().equals(legacy))
-                .map(
-                    use ->
-                        use.getOriginClass().getSimpleName()
-                            + " -> "
-                            + use.getTargetClass().getSimpleName())
+                .map(use ->
+                    use.getOriginClass().getSimpleName()
+                        + " -> "
+                        + use.getTargetClass().getSimpleName())
                 .distinct())
         .containsExactlyInAnyOrder("Namespace -> LegacyCommands", "InodeRecords -> LegacyCommands");
   }
@@ -429,11 +428,10 @@ class ArchitectureTest {
                 "io.regionfs.threads.(DaemonThreads|SystemEnvironment).*"));
     assertThat(
             CLASSES.stream()
-                .filter(
-                    c ->
-                        c.getPackageName()
-                            .matches(
-                                "io.regionfs.(replication|metaserver(?!.raft).*|cache.*|origin|meta(.client)?|fs.*|delegation|data.*|placement|store.*)"))
+                .filter(c ->
+                    c.getPackageName()
+                        .matches(
+                            "io.regionfs.(replication|metaserver(?!.raft).*|cache.*|origin|meta(.client)?|fs.*|delegation|data.*|placement|store.*)"))
                 .flatMap(c -> c.getAccessesFromSelf().stream())
                 .filter(access -> direct.matcher(access.getTarget().getFullName()).matches()))
         .isEmpty();

@@ -90,7 +90,7 @@ final class LibrarySpeed {
     ByteBuffer bytes = buffer.bytes().duplicate();
     return place -> {
       bytes.limit(position + BYTES).position(position);
-      int unused = mounted.read(bytes, place * BYTES);
+      var _ = mounted.read(bytes, place * BYTES);
     };
   }
 
@@ -149,7 +149,7 @@ final class LibrarySpeed {
 
   private double allocatedBytes(RegionBuffer buffer) throws Exception {
     ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
-    long thread = Thread.currentThread().getId();
+    long thread = Thread.currentThread().threadId();
     Reader reader = byRegion(buffer, 0);
     long before = threads.getThreadAllocatedBytes(thread);
     for (int i = 0; i < READS; i++) {

@@ -22,13 +22,12 @@ record PackageUse(String user, String from, String to) {
     Set<PackageUse> uses = new HashSet<>();
     classes.stream()
         .flatMap(user -> user.getDirectDependenciesFromSelf().stream())
-        .forEach(
-            use ->
-                uses.add(
-                    new PackageUse(
-                        use.getOriginClass().getName(),
-                        use.getOriginClass().getPackageName(),
-                        use.getTargetClass().getPackageName())));
+        .forEach(use ->
+            uses.add(
+                new PackageUse(
+                    use.getOriginClass().getName(),
+                    use.getOriginClass().getPackageName(),
+                    use.getTargetClass().getPackageName())));
     for (Path source : sources()) {
       for (Matcher line = IMPORT.matcher(Files.readString(source)); line.find(); ) {
         uses.add(new PackageUse(source.toString(), packageOf(source), line.group(1)));

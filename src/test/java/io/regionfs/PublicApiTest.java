@@ -83,11 +83,10 @@ class PublicApiTest {
       for (Member member : members(type)) {
         assertThat(typesOf(member))
             .as(member.toString())
-            .allMatch(
-                seen ->
-                    seen.isPrimitive()
-                        || seen.getPackageName().startsWith("java.")
-                        || seen.getPackage().equals(PublicApiTest.class.getPackage()));
+            .allMatch(seen ->
+                seen.isPrimitive()
+                    || seen.getPackageName().startsWith("java.")
+                    || seen.getPackage().equals(PublicApiTest.class.getPackage()));
       }
     }
   }

@@ -94,7 +94,7 @@ class RegionHeapTest {
     heap.store(HeapLayout.ROOT, second);
     heap.store(pointerIn(second), fourth);
     heap.store(pointerIn(second), 0);
-    long unused = heap.allocate(4000);
+    var _ = heap.allocate(4000);
   }
 
   private static long pointerIn(long block) {

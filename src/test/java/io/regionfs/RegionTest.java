@@ -113,21 +113,20 @@ class RegionTest {
       AtomicLong removed = new AtomicLong();
       AtomicBoolean done = new AtomicBoolean();
       Future<Long> reader =
-          threads.submit(
-              () -> {
-                long reads = 0;
-                while (!done.get()) {
-                  long before = removed.get();
-                  try {
-                    long found = two.getLong(2 * PAGE);
-                    assertThat(found == 0 || found > before).as(found + ", " + before).isTrue();
-                    reads++;
-                  } catch (RegionException e) {
-                    assertThat(e.reason()).isEqualTo(Reason.OUT_OF_BOUNDS);
-                  }
-                }
-                return reads;
-              });
+          threads.submit(() -> {
+            long reads = 0;
+            while (!done.get()) {
+              long before = removed.get();
+              try {
+                long found = two.getLong(2 * PAGE);
+                assertThat(found == 0 || found > before).as(found + ", " + before).isTrue();
+                reads++;
+              } catch (RegionException e) {
+                assertThat(e.reason()).isEqualTo(Reason.OUT_OF_BOUNDS);
+              }
+            }
+            return reads;
+          });
       for (long round = 1; round <= 60; round++) {
         one.putLong(2 * PAGE, round);
         assertThat(one.getLong(2 * PAGE)).isEqualTo(round);
@@ -145,17 +144,16 @@ class RegionTest {
       List<Future<?>> all = new ArrayList<>();
       for (Region region : List.of(one, one, two, two)) {
         all.add(
-            threads.submit(
-                () -> {
-                  for (int i = 0; i < each; i++) {
-                    region.getAndAdd(16, 1);
-                    long old = region.getLong(24);
-                    while (region.compareAndExchange(24, old, old + 1) != old) {
-                      old = region.getLong(24);
-                    }
-                  }
-                  return 0;
-                }));
+            threads.submit(() -> {
+              for (int i = 0; i < each; i++) {
+                region.getAndAdd(16, 1);
+                long old = region.getLong(24);
+                while (region.compareAndExchange(24, old, old + 1) != old) {
+                  old = region.getLong(24);
+                }
+              }
+              return 0;
+            }));
       }
       for (Future<?> one : all) {
         one.get(60, TimeUnit.SECONDS);
@@ -245,14 +243,13 @@ class RegionTest {
       region.putLong(8, 0); // connects, and takes memory
       AtomicBoolean done = new AtomicBoolean();
       Future<Long> adding =
-          threads.submit(
-              () -> {
-                long count = 0;
-                for (; !done.get(); count++) {
-                  region.getAndAdd(0, 1);
-                }
-                return count;
-              });
+          threads.submit(() -> {
+            long count = 0;
+            for (; !done.get(); count++) {
+              region.getAndAdd(0, 1);
+            }
+            return count;
+          });
       for (int i = 0; i < 200; i++) {
         Thread.currentThread().interrupt();
         assertThat(region.getLong(8)).isZero();
@@ -276,7 +273,7 @@ class RegionTest {
       RegionBatch batch = region.newBatch();
       long bytes = 0;
       for (int run = 0; run < 2; run++) {
-        long before = threads.getThreadAllocatedBytes(Thread.currentThread().getId());
+        long before = threads.getThreadAllocatedBytes(Thread.currentThread().threadId());
         for (int i = 0; i < 3_000; i++) {
           region.write(0, buffer, 0, PAGE);
           region.read(0, buffer, 0, i % 100 == 0 ? 64 * PAGE : PAGE);
@@ -285,7 +282,7 @@ class RegionTest {
           batch.read(0, buffer, 0, 8).write(PAGE, buffer, 0, 8);
           batch.execute();
         }
-        bytes = threads.getThreadAllocatedBytes(Thread.currentThread().getId()) - before;
+        bytes = threads.getThreadAllocatedBytes(Thread.currentThread().threadId()) - before;
       }
       // The software device may refill a pool now and then.
       assertThat(bytes / 3_000).as("bytes of one round, in the second run").isZero();

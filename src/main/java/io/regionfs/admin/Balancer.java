@@ -18,10 +18,9 @@ public final class Balancer {
         new Balance(
             all.stream()
                 .filter(host -> host.alive() && host.capacityBytes() > 0)
-                .map(
-                    host ->
-                        new Balance.Load(
-                            host.id(), host.name(), host.capacityBytes(), host.usedBytes()))
+                .map(host ->
+                    new Balance.Load(
+                        host.id(), host.name(), host.capacityBytes(), host.usedBytes()))
                 .toList());
   }
 
@@ -44,11 +43,10 @@ public final class Balancer {
     if (!moved.contains(file.inode())) {
       balance
           .choose(file::hasBytesAt, bytes)
-          .ifPresent(
-              move -> {
-                moved.add(file.inode());
-                mover.move(found, move.to().name(), move.from().id());
-              });
+          .ifPresent(move -> {
+            moved.add(file.inode());
+            mover.move(found, move.to().name(), move.from().id());
+          });
     }
   }
 }

@@ -159,15 +159,14 @@ public final class ControlServer implements AutoCloseable {
         throw new RejectedExecutionException("too many callers wait");
       }
       List<Handler<?, ?>> handlers = audience.handlersFor(client);
-      answering.execute(
-          () -> {
-            try {
-              serve(client, handlers, deadline);
-            } finally {
-              admitted.decrementAndGet();
-              deadline.cancel();
-            }
-          });
+      answering.execute(() -> {
+        try {
+          serve(client, handlers, deadline);
+        } finally {
+          admitted.decrementAndGet();
+          deadline.cancel();
+        }
+      });
     } catch (IOException | RejectedExecutionException e) {
       LOG.debug("a command's caller is turned away", e);
       admitted.decrementAndGet();
@@ -234,17 +233,15 @@ public final class ControlServer implements AutoCloseable {
 
   /** A second way to this server's threads, with handlers for each sender. */
   public MountChannel throughMount(Function<MountChannel.Sender, List<Handler<?, ?>>> audience) {
-    return new MountChannel(
-        (line, sender) -> {
-          // Now, while the sender waits: later another thread may have its number.
-          List<Handler<?, ?>> handlers = audience.apply(sender);
-          try {
-            return CompletableFuture.supplyAsync(
-                () -> reply(line, handlers, timeout -> {}), answering);
-          } catch (RejectedExecutionException e) {
-            throw new FsException(Errno.ENXIO, "the node is ending", e);
-          }
-        });
+    return new MountChannel((line, sender) -> {
+      // Now, while the sender waits: later another thread may have its number.
+      List<Handler<?, ?>> handlers = audience.apply(sender);
+      try {
+        return CompletableFuture.supplyAsync(() -> reply(line, handlers, timeout -> {}), answering);
+      } catch (RejectedExecutionException e) {
+        throw new FsException(Errno.ENXIO, "the node is ending", e);
+      }
+    });
   }
 
   private String reply(String line, List<Handler<?, ?>> handlers, Consumer<Duration> onCommand) {

@@ -178,10 +178,9 @@ public final class FileMover {
   }
 
   private void show() {
-    progressLine.show(
-        () -> {
-          long copied = bytes + moves.stream().mapToLong(move -> move.copied).sum();
-          return Counts.files(files) + " moved, " + Sizes.format(copied);
-        });
+    progressLine.show(() -> {
+      long copied = bytes + moves.stream().mapToLong(move -> move.copied).sum();
+      return Counts.files(files) + " moved, " + Sizes.format(copied);
+    });
   }
 }

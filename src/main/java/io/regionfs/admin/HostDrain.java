@@ -25,7 +25,7 @@ public record HostDrain(TreeWalk tree, String host) {
 
   /** Lets the host take new files again. */
   public void undo() {
-    var unused = tree.node().ask(ControlCommand.DRAIN, new MoveMessages.Drain(host, false));
+    var _ = tree.node().ask(ControlCommand.DRAIN, new MoveMessages.Drain(host, false));
   }
 
   /**
@@ -34,7 +34,7 @@ public record HostDrain(TreeWalk tree, String host) {
    * @param err shows the progress, if it is a terminal
    */
   public MoveOutcome run(PrintWriter err) {
-    var unused = tree.node().ask(ControlCommand.DRAIN, new MoveMessages.Drain(host, true));
+    var _ = tree.node().ask(ControlCommand.DRAIN, new MoveMessages.Drain(host, true));
     // In delegated directories, nodes choose from their own lists of hosts without the service.
     if (!pause(Metadata.RECENT_NODES.toMillis())) {
       throw new CommandException("interrupted: run this again");
@@ -81,14 +81,13 @@ public record HostDrain(TreeWalk tree, String host) {
     Set<Long> remaining = new HashSet<>(draining.remaining());
     Set<Long> seen = new HashSet<>(); // a file may have several names
     List<Blocked> blocked =
-        tree.forEach(
-            found -> {
-              long inode = found.entry().inode();
-              // Only the host knows of a copy that is still being made there.
-              if ((found.entry().hasBytesAt(id) || remaining.contains(inode)) && seen.add(inode)) {
-                mover.move(found, "", id);
-              }
-            });
+        tree.forEach(found -> {
+          long inode = found.entry().inode();
+          // Only the host knows of a copy that is still being made there.
+          if ((found.entry().hasBytesAt(id) || remaining.contains(inode)) && seen.add(inode)) {
+            mover.move(found, "", id);
+          }
+        });
     String unseen =
         blocked.isEmpty()
             ? "an open file without a name"

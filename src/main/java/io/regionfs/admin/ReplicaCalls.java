@@ -112,16 +112,16 @@ public final class ReplicaCalls implements AutoCloseable {
     answers.forEach(answer -> unasked.remove(answer.address()));
     answers.addAll(ask(unasked, question));
     return answers.stream()
-        .map(
-            answer ->
-                answer.id() == 0
-                    ? new Answer(
-                        members.getOrDefault(answer.address(), 0),
-                        answer.address(),
-                        null,
-                        answer.error())
-                    : answer)
-        .sorted(Comparator.comparing((Answer answer) -> answer.id() == 0).thenComparing(Answer::id))
+        .map(answer ->
+            answer.id() == 0
+                ? new Answer(
+                    members.getOrDefault(answer.address(), 0),
+                    answer.address(),
+                    null,
+                    answer.error())
+                : answer)
+        .sorted(
+            Comparator.comparing((Answer answer) -> answer.id() == 0).thenComparingInt(Answer::id))
         .toList();
   }
 
@@ -144,7 +144,8 @@ public final class ReplicaCalls implements AutoCloseable {
             .filter(answer -> answer.reply() != null)
             .max(
                 Comparator.comparing(Answer::leads)
-                    .thenComparing(answer -> answer.reply() == null ? 0 : answer.reply().getTerm()))
+                    .thenComparingLong(
+                        answer -> answer.reply() == null ? 0 : answer.reply().getTerm()))
             .map(Answer::reply);
     return best.map(AdministrationReply::getVotersList).orElse(List.of());
   }
@@ -184,7 +185,9 @@ public final class ReplicaCalls implements AutoCloseable {
   public static Optional<Answer> leader(List<Answer> answers) {
     return answers.stream()
         .filter(Answer::leads)
-        .max(Comparator.comparing(answer -> answer.reply() == null ? 0 : answer.reply().getTerm()));
+        .max(
+            Comparator.comparingLong(
+                answer -> answer.reply() == null ? 0 : answer.reply().getTerm()));
   }
 
   /**
@@ -194,14 +197,11 @@ public final class ReplicaCalls implements AutoCloseable {
    */
   public static Answer needLeader(List<Answer> answers) {
     return leader(answers)
-        .orElseThrow(
-            () ->
-                new CommandException(
-                    "the metadata service has no leader: "
-                        + answers.stream()
-                            .map(ReplicaCalls::describe)
-                            .collect(Collectors.joining("; "))
-                        + " (a majority must run and reach each other)"));
+        .orElseThrow(() ->
+            new CommandException(
+                "the metadata service has no leader: "
+                    + answers.stream().map(ReplicaCalls::describe).collect(Collectors.joining("; "))
+                    + " (a majority must run and reach each other)"));
   }
 
   private static String describe(Answer answer) {

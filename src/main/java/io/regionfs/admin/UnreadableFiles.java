@@ -97,14 +97,13 @@ public final class UnreadableFiles {
       }
     }
     byHost.keySet().removeAll(away.keySet());
-    byHost.forEach(
-        (host, files) -> {
-          FileMessages.Missing answer = missing.apply(request(host, files));
-          if (answer.away() != null) {
-            away.put(host, answer.away());
-          }
-          lostAt.computeIfAbsent(host, key -> new HashSet<>()).addAll(answer.missing());
-        });
+    byHost.forEach((host, files) -> {
+      FileMessages.Missing answer = missing.apply(request(host, files));
+      if (answer.away() != null) {
+        away.put(host, answer.away());
+      }
+      lostAt.computeIfAbsent(host, key -> new HashSet<>()).addAll(answer.missing());
+    });
   }
 
   private FileMessages.FindMissing request(long host, List<TreeWalk.Found> files) {

@@ -25,25 +25,23 @@ final class ArchivedXattrs {
   }
 
   static void write(Map<String, byte[]> xattrs, PaxRecords pax) {
-    xattrs.forEach(
-        (name, value) -> {
-          String escaped = name.replace("%", "%25").replace("=", "%3D");
-          pax.put(isAcl(name) ? name : XATTR + escaped, value);
-        });
+    xattrs.forEach((name, value) -> {
+      String escaped = name.replace("%", "%25").replace("=", "%3D");
+      pax.put(isAcl(name) ? name : XATTR + escaped, value);
+    });
   }
 
   static Map<String, byte[]> read(PaxRecords pax) {
     Map<String, byte[]> xattrs = new TreeMap<>();
     pax.all()
-        .forEach(
-            (key, value) -> {
-              if (key.startsWith(XATTR)) {
-                String name = key.substring(XATTR.length());
-                xattrs.put(name.replace("%3D", "=").replace("%25", "%"), value);
-              } else if (isAcl(key) && value.length > 0) {
-                xattrs.put(key, value);
-              }
-            });
+        .forEach((key, value) -> {
+          if (key.startsWith(XATTR)) {
+            String name = key.substring(XATTR.length());
+            xattrs.put(name.replace("%3D", "=").replace("%25", "%"), value);
+          } else if (isAcl(key) && value.length > 0) {
+            xattrs.put(key, value);
+          }
+        });
     return xattrs;
   }
 }

@@ -49,16 +49,15 @@ final class Attributes {
    */
   static List<String> place(Map<String, String> placement, int parent, String name) {
     List<String> failures = new ArrayList<>();
-    placement.forEach(
-        (attribute, value) -> {
-          byte[] bytes = value.getBytes(StandardCharsets.ISO_8859_1);
-          attempt(
-              attribute,
-              failures,
-              bytes.length == 0
-                  ? () -> FilesAt.removeXattr(parent, name, attribute)
-                  : () -> FilesAt.setXattr(parent, name, attribute, bytes));
-        });
+    placement.forEach((attribute, value) -> {
+      byte[] bytes = value.getBytes(StandardCharsets.ISO_8859_1);
+      attempt(
+          attribute,
+          failures,
+          bytes.length == 0
+              ? () -> FilesAt.removeXattr(parent, name, attribute)
+              : () -> FilesAt.setXattr(parent, name, attribute, bytes));
+    });
     return failures;
   }
 

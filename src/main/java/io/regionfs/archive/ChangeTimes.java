@@ -92,7 +92,7 @@ public final class ChangeTimes {
     if (parent == null) {
       return;
     }
-    String name = names.isEmpty() ? "." : names.get(names.size() - 1);
+    String name = names.isEmpty() ? "." : names.getLast();
     Instant accessed = Objects.requireNonNullElseGet(file.accessed, Instant::now);
     FilesAt.setTimes(parent, name, accessed, null);
     if (!isAmongNewest || !awaitsTicks) {

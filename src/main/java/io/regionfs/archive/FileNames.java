@@ -13,11 +13,10 @@ public final class FileNames {
 
   /** Puts {@code step-900} before {@code step-1000}. */
   public static final Comparator<String> BY_NUMBERS =
-      Comparator.comparing(
-          path ->
-              DIGITS
-                  .matcher(path)
-                  .replaceAll(run -> "0".repeat(Math.max(0, 255 - run.group().length())) + "$0"));
+      Comparator.comparing(path ->
+          DIGITS
+              .matcher(path)
+              .replaceAll(run -> "0".repeat(Math.max(0, 255 - run.group().length())) + "$0"));
 
   private FileNames() {}
 
@@ -87,7 +86,7 @@ public final class FileNames {
 
   /** As {@link #of}. */
   public static void requireBelow(String path) {
-    var unused = of(path);
+    var _ = of(path);
   }
 
   /** A name for what is not complete yet. */

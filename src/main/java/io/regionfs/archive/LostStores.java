@@ -91,13 +91,12 @@ public final class LostStores {
     Map<String, Loss> marked = new LinkedHashMap<>();
     if (mayExist(root)) {
       new NameFinder(root, excluded, new Progress())
-          .findAll(
-              name -> {
-                Loss loss = name.isEmpty() ? null : ofReadable(root, name);
-                if (loss != null) {
-                  marked.put(name, loss);
-                }
-              });
+          .findAll(name -> {
+            Loss loss = name.isEmpty() ? null : ofReadable(root, name);
+            if (loss != null) {
+              marked.put(name, loss);
+            }
+          });
     }
     return marked;
   }
@@ -108,7 +107,7 @@ public final class LostStores {
       Loss loss = isFile ? parse(FilesAt.xattr(at.directory(), at.path(), MARK)) : null;
       if (loss != null) {
         try (SavedFile file = SavedFile.open(root, name)) {
-          var unused = file.read(0, 1);
+          var _ = file.read(0, 1);
         }
       }
       return loss;

@@ -47,10 +47,8 @@ public final class MountAttributes {
   public static List<Host> hosts(int directory) throws SystemCallException {
     return HOST.matcher(Objects.requireNonNullElse(attribute(directory, ".", HOSTS), ""))
         .results()
-        .map(
-            line ->
-                new Host(
-                    line.group(3), Long.parseLong(line.group(2)), line.group(1).equals("here")))
+        .map(line ->
+            new Host(line.group(3), Long.parseLong(line.group(2)), line.group(1).equals("here")))
         .toList();
   }
 

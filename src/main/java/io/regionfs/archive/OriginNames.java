@@ -67,7 +67,7 @@ final class OriginNames {
     try {
       for (String hidden : hiddenBy(member)) {
         if (!List.of("", ".", "..").contains(hidden)) {
-          boolean unused = Caches.removeOfOrigin(directory, hidden);
+          var _ = Caches.removeOfOrigin(directory, hidden);
         }
       }
     } finally {

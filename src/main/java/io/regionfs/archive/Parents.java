@@ -77,7 +77,7 @@ final class Parents implements AutoCloseable {
   private void closeAfter(int count) {
     while (path.size() > count && !opened.isEmpty()) {
       LibC.INSTANCE.close(opened.removeLast());
-      path.remove(path.size() - 1);
+      path.removeLast();
     }
     if (opened.isEmpty()) {
       path.clear();

@@ -93,17 +93,16 @@ final class PaxRecords {
 
   byte[] encode() {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    records.forEach(
-        (key, value) -> {
-          byte[] start = (" " + key + "=").getBytes(StandardCharsets.ISO_8859_1);
-          int rest = start.length + value.length + 1;
-          int length = rest + Integer.toString(rest).length();
-          length = rest + Integer.toString(length).length();
-          out.writeBytes(Integer.toString(length).getBytes(StandardCharsets.ISO_8859_1));
-          out.writeBytes(start);
-          out.writeBytes(value);
-          out.write('\n');
-        });
+    records.forEach((key, value) -> {
+      byte[] start = (" " + key + "=").getBytes(StandardCharsets.ISO_8859_1);
+      int rest = start.length + value.length + 1;
+      int length = rest + Integer.toString(rest).length();
+      length = rest + Integer.toString(length).length();
+      out.writeBytes(Integer.toString(length).getBytes(StandardCharsets.ISO_8859_1));
+      out.writeBytes(start);
+      out.writeBytes(value);
+      out.write('\n');
+    });
     return out.toByteArray();
   }
 

@@ -23,7 +23,7 @@ final class SparseMap {
   /** The count of parts, then offset and length of each, one number in a line, in whole blocks. */
   static byte[] encode(List<Segment> segments, long size) {
     List<Segment> parts = new ArrayList<>(segments);
-    Segment last = parts.isEmpty() ? new Segment(0, 0) : parts.get(parts.size() - 1);
+    Segment last = parts.isEmpty() ? new Segment(0, 0) : parts.getLast();
     if (last.offset() + last.length() < size || parts.isEmpty()) {
       parts.add(new Segment(size, 0)); // says how long the file is
     }

@@ -144,7 +144,7 @@ public final class TreeLoader implements AutoCloseable {
   }
 
   private static String last(List<String> names) {
-    return names.isEmpty() ? "." : names.get(names.size() - 1);
+    return names.isEmpty() ? "." : names.getLast();
   }
 
   /**

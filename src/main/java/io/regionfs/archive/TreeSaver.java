@@ -134,12 +134,11 @@ public final class TreeSaver implements AutoCloseable {
     Set<String> known = new HashSet<>();
     for (Progress notes : List.of(progress, new Progress())) {
       new NameFinder(root, Exclusions.NONE, notes, isInCache, new HashSet<>())
-          .findAll(
-              name -> {
-                if (known.add(name)) {
-                  found.put(new Found(name, readers.submit(() -> start(name))));
-                }
-              });
+          .findAll(name -> {
+            if (known.add(name)) {
+              found.put(new Found(name, readers.submit(() -> start(name))));
+            }
+          });
     }
     found.put(new Found("", null));
     return null;
@@ -187,7 +186,7 @@ public final class TreeSaver implements AutoCloseable {
   private static byte[] first(SavedFile file) throws SystemCallException {
     List<Segment> segments = file.described().segments();
     if (segments.isEmpty() && file.descriptor() >= 0) {
-      byte[] unused = file.read(0, 1); // a file that was lost while it was written looks empty
+      var _ = file.read(0, 1); // a file that was lost while it was written looks empty
     }
     return segments.isEmpty()
         ? new byte[0]

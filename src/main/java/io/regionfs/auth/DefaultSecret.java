@@ -4,7 +4,6 @@ import io.regionfs.posix.DurableFiles;
 import io.regionfs.posix.UserLabel;
 import io.regionfs.posix.processes.Processes;
 import java.io.IOException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -84,7 +83,7 @@ public record DefaultSecret(UserLabel user, Path file, List<Path> substitutes) {
   /** An NFS client remembers that a name is missing, until the directory is opened. */
   @SuppressWarnings("try") // opening it is all that is needed
   private boolean hasJustAppeared() {
-    try (DirectoryStream<Path> unused = Files.newDirectoryStream(file.resolveSibling("."))) {
+    try (var _ = Files.newDirectoryStream(file.resolveSibling("."))) {
       return Files.exists(file);
     } catch (IOException e) {
       return false;
@@ -116,11 +115,10 @@ public record DefaultSecret(UserLabel user, Path file, List<Path> substitutes) {
       }
     }
     return find()
-        .orElseThrow(
-            () ->
-                new IOException(
-                    "cannot make the secret file %s (%s): set REGIONFS_CONFIG_DIR to a directory of your own"
-                        .formatted(file, String.join("; ", failures))));
+        .orElseThrow(() ->
+            new IOException(
+                "cannot make the secret file %s (%s): set REGIONFS_CONFIG_DIR to a directory of your own"
+                    .formatted(file, String.join("; ", failures))));
   }
 
   /** Makes the directory of {@link #file}, if it is missing. */

@@ -55,10 +55,8 @@ public final class KeyProof {
   private static boolean matches(List<byte[]> secrets, byte[] publicKey, String given) {
     byte[] bytes = given.getBytes(StandardCharsets.UTF_8);
     return secrets.stream()
-        .anyMatch(
-            one ->
-                MessageDigest.isEqual(
-                    part(one, publicKey).getBytes(StandardCharsets.UTF_8), bytes));
+        .anyMatch(one ->
+            MessageDigest.isEqual(part(one, publicKey).getBytes(StandardCharsets.UTF_8), bytes));
   }
 
   private static String part(byte[] secret, byte[] publicKey) {

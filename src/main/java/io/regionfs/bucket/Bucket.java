@@ -116,7 +116,7 @@ public final class Bucket implements ReadableBucket {
 
   @Override
   public void check() throws IOException {
-    var unused = firstWith("");
+    var _ = firstWith("");
   }
 
   @Override
@@ -169,10 +169,8 @@ public final class Bucket implements ReadableBucket {
     ListObjectsV2Response page = call(prefix, new Listing(request));
     return new Page(
         page.contents().stream()
-            .map(
-                one ->
-                    StoredObject.of(
-                        relative(one.key()), one.size(), one.eTag(), one.lastModified()))
+            .map(one ->
+                StoredObject.of(relative(one.key()), one.size(), one.eTag(), one.lastModified()))
             .toList(),
         page.isTruncated() ? page.nextContinuationToken() : null);
   }
@@ -207,7 +205,7 @@ public final class Bucket implements ReadableBucket {
   }
 
   void put(String key, Payload payload, @Nullable String ifNoneMatch) throws IOException {
-    var unused =
+    var _ =
         write(
             key,
             (client, watched) ->
@@ -277,16 +275,12 @@ public final class Bucket implements ReadableBucket {
 
   /** The upload need not exist. */
   public void abort(Upload upload) throws IOException {
-    var unused =
+    var _ =
         remove(
             upload.key,
             (client, watched) ->
-                client.abortMultipartUpload(
-                    abort ->
-                        abort
-                            .bucket(address.bucket())
-                            .key(absolute(upload.key))
-                            .uploadId(upload.id)));
+                client.abortMultipartUpload(abort ->
+                    abort.bucket(address.bucket()).key(absolute(upload.key)).uploadId(upload.id)));
   }
 
   /** The object need not exist. Returns whether the bucket keeps it as an old version. */
@@ -296,9 +290,8 @@ public final class Bucket implements ReadableBucket {
             key,
             (client, watched) ->
                 client.deleteObject(delete -> delete.bucket(address.bucket()).key(absolute(key))))
-        .filter(
-            answer ->
-                Boolean.TRUE.equals(answer.deleteMarker()) && !"null".equals(answer.versionId()))
+        .filter(answer ->
+            Boolean.TRUE.equals(answer.deleteMarker()) && !"null".equals(answer.versionId()))
         .isPresent();
   }
 

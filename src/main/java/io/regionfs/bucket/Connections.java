@@ -78,8 +78,7 @@ final class Connections {
                 }
                 InetSocketAddress named = (InetSocketAddress) to;
                 InetAddress chosen = choose(InetAddress.getAllByName(named.getHostString()));
-                var unused =
-                    context.connect(new InetSocketAddress(chosen, named.getPort()), from, done);
+                var _ = context.connect(new InetSocketAddress(chosen, named.getPort()), from, done);
               }
 
               @Override

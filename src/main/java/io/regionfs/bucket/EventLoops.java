@@ -1,8 +1,9 @@
 package io.regionfs.bucket;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.netty.channel.EventLoop;
-import io.netty.channel.nio.NioEventLoopGroup;
+import io.netty.channel.IoEventLoop;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.nio.NioIoHandler;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.EventExecutor;
 import io.regionfs.threads.DaemonThreads;
@@ -17,7 +18,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * The threads that serve connections. They start as connections are made. At the limit of
  * processes, the running ones take the new connections too. Safe for use by many threads.
  */
-final class EventLoops extends NioEventLoopGroup {
+final class EventLoops extends MultiThreadIoEventLoopGroup {
   private static final int MOST_THREADS = 32;
   private static final String NAME = "bucket-network";
 
@@ -25,7 +26,7 @@ final class EventLoops extends NioEventLoopGroup {
   static final EventLoops OF_PROCESS =
       new EventLoops(Math.min(MOST_THREADS, Runtime.getRuntime().availableProcessors()), starter());
 
-  private final List<EventLoop> loops = new ArrayList<>();
+  private final List<IoEventLoop> loops = new ArrayList<>();
 
   @GuardedBy("this")
   private int running;
@@ -37,9 +38,9 @@ final class EventLoops extends NioEventLoopGroup {
    * @param starter runs a task in a thread of its own, or rejects it
    */
   EventLoops(int most, Executor starter) {
-    super(most, starter);
+    super(most, starter, NioIoHandler.newFactory());
     for (EventExecutor loop : this) {
-      loops.add((EventLoop) loop);
+      loops.add((IoEventLoop) loop);
     }
   }
 
@@ -57,7 +58,7 @@ final class EventLoops extends NioEventLoopGroup {
   }
 
   @Override
-  public synchronized EventLoop next() {
+  public synchronized IoEventLoop next() {
     try {
       if (running < loops.size()) {
         loops.get(running).execute(() -> {});

@@ -190,12 +190,11 @@ record Failures(Endpoint endpoint, String subject) {
         .awsErrorDetails()
         .sdkHttpResponse()
         .firstMatchingHeader("x-amz-bucket-region")
-        .or(
-            () ->
-                Optional.ofNullable(answer.awsErrorDetails().rawResponse())
-                    .map(body -> NAMED_REGION.matcher(body.asString(StandardCharsets.ISO_8859_1)))
-                    .filter(Matcher::find)
-                    .map(found -> found.group(1)))
+        .or(() ->
+            Optional.ofNullable(answer.awsErrorDetails().rawResponse())
+                .map(body -> NAMED_REGION.matcher(body.asString(StandardCharsets.ISO_8859_1)))
+                .filter(Matcher::find)
+                .map(found -> found.group(1)))
         .filter(Endpoint::isRegion);
   }
 

@@ -29,6 +29,6 @@ final class ForwardedRequests extends ChannelOutboundHandlerAdapter {
       request.setUri("http://" + server + request.uri());
       request.headers().remove(SERVER).set("Host", server);
     }
-    var unused = context.write(message, done);
+    var _ = context.write(message, done);
   }
 }

@@ -98,14 +98,14 @@ final class ObjectStream extends InputStream {
       requestAhead();
       unbuffered.close();
       if (!ahead.isEmpty()) {
-        var unused = Requests.resultOf(ahead.element().read);
+        var _ = Requests.resultOf(ahead.element().read);
         currentLoan = ahead.remove().loan;
         return currentLoan.buffer();
       }
       requested += REQUEST_BYTES;
       unbuffered = bucket.reader(version.key(), version.etag(), currentEnd, requested);
     }
-    var unused = unbuffered.read(small.clear());
+    var _ = unbuffered.read(small.clear());
     return small;
   }
 

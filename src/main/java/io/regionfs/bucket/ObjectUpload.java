@@ -33,12 +33,8 @@ record ObjectUpload(Bucket bucket, String key, PartBuffers buffers, ExecutorServ
         bucket.write(
             key,
             (client, watched) ->
-                client.createMultipartUpload(
-                    create ->
-                        create
-                            .bucket(name())
-                            .key(bucket.absolute(key))
-                            .checksumAlgorithm(checksum)),
+                client.createMultipartUpload(create ->
+                    create.bucket(name()).key(bucket.absolute(key)).checksumAlgorithm(checksum)),
             CreateMultipartUploadResponse::uploadId);
     try {
       complete(id, size, sendParts(id, size, source));
@@ -137,17 +133,16 @@ record ObjectUpload(Bucket bucket, String key, PartBuffers buffers, ExecutorServ
 
   private void complete(String id, long size, List<CompletedPart> parts) throws IOException {
     try {
-      var unused =
+      var _ =
           bucket.write(
               key,
               (client, watched) ->
-                  client.completeMultipartUpload(
-                      end ->
-                          end.bucket(name())
-                              .key(bucket.absolute(key))
-                              .uploadId(id)
-                              .multipartUpload(all -> all.parts(parts))
-                              .overrideConfiguration(watched)),
+                  client.completeMultipartUpload(end ->
+                      end.bucket(name())
+                          .key(bucket.absolute(key))
+                          .uploadId(id)
+                          .multipartUpload(all -> all.parts(parts))
+                          .overrideConfiguration(watched)),
               CompleteMultipartUploadResponse::eTag);
     } catch (BucketException e) {
       // An attempt whose answer was lost may have completed the upload.

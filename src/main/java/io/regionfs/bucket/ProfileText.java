@@ -41,17 +41,16 @@ final class ProfileText {
         parse(NO_BREAK_SPACE.matcher(text.replace("\ufeff", "")).replaceAll(" "));
     Map<String, String> inherited = sections.getOrDefault("DEFAULT", Map.of());
     StringBuilder strict = new StringBuilder();
-    sections.forEach(
-        (header, settings) -> {
-          Matcher typed = TYPED.matcher(header);
-          String name =
-              typed.matches()
-                  ? typed.group(1) + " " + sectionName(typed.group(3))
-                  : sectionName(header);
-          strict.append("[" + name + "]\n");
-          inherited.forEach(settings::putIfAbsent);
-          settings.forEach((key, value) -> strict.append(lineOf(key, value)));
-        });
+    sections.forEach((header, settings) -> {
+      Matcher typed = TYPED.matcher(header);
+      String name =
+          typed.matches()
+              ? typed.group(1) + " " + sectionName(typed.group(3))
+              : sectionName(header);
+      strict.append("[" + name + "]\n");
+      inherited.forEach(settings::putIfAbsent);
+      settings.forEach((key, value) -> strict.append(lineOf(key, value)));
+    });
     return strict.toString();
   }
 

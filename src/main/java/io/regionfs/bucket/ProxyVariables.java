@@ -39,11 +39,10 @@ public final class ProxyVariables {
     }
     return Proxy.parse(value(name))
         .map(proxy -> endpoint.through(proxy.toString()))
-        .orElseThrow(
-            () ->
-                new IllegalArgumentException(
-                    name.toUpperCase(Locale.ROOT)
-                        + " names no HTTP proxy: write it as http://[USER:PASSWORD@]HOST:PORT"));
+        .orElseThrow(() ->
+            new IllegalArgumentException(
+                name.toUpperCase(Locale.ROOT)
+                    + " names no HTTP proxy: write it as http://[USER:PASSWORD@]HOST:PORT"));
   }
 
   private boolean isExempt(URI server) {

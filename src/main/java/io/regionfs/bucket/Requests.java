@@ -82,16 +82,14 @@ final class Requests implements AutoCloseable {
       AtomicLong received = attributes.getAttribute(RECEIVED);
       return context
           .responsePublisher()
-          .map(
-              body ->
-                  received == null
-                      ? body
-                      : SdkPublisher.adapt(body)
-                          .map(
-                              chunk -> {
-                                received.addAndGet(chunk.remaining());
-                                return chunk;
-                              }));
+          .map(body ->
+              received == null
+                  ? body
+                  : SdkPublisher.adapt(body)
+                      .map(chunk -> {
+                        received.addAndGet(chunk.remaining());
+                        return chunk;
+                      }));
     }
   }
 
@@ -116,19 +114,17 @@ final class Requests implements AutoCloseable {
             .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)
             .responseChecksumValidation(ResponseChecksumValidation.WHEN_REQUIRED)
             .serviceConfiguration(s3 -> s3.chunkedEncodingEnabled(false).profileFile(noProfiles))
-            .asyncConfiguration(
-                async ->
-                    async.advancedOption(
-                        SdkAdvancedAsyncClientOption.FUTURE_COMPLETION_EXECUTOR, Runnable::run))
-            .overrideConfiguration(
-                all ->
-                    all.retryStrategy(AwsRetryStrategy.doNotRetry())
-                        .addExecutionInterceptor(new ReceivedBytes())
-                        .headers(
-                            endpoint.requesterPays()
-                                ? Map.of("x-amz-request-payer", List.of("requester"))
-                                : Map.of())
-                        .defaultProfileFile(noProfiles));
+            .asyncConfiguration(async ->
+                async.advancedOption(
+                    SdkAdvancedAsyncClientOption.FUTURE_COMPLETION_EXECUTOR, Runnable::run))
+            .overrideConfiguration(all ->
+                all.retryStrategy(AwsRetryStrategy.doNotRetry())
+                    .addExecutionInterceptor(new ReceivedBytes())
+                    .headers(
+                        endpoint.requesterPays()
+                            ? Map.of("x-amz-request-payer", List.of("requester"))
+                            : Map.of())
+                    .defaultProfileFile(noProfiles));
     this.client = build(builder);
   }
 

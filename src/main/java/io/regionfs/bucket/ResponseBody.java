@@ -95,10 +95,9 @@ final class ResponseBody
 
   synchronized void onSent(CompletableFuture<Boolean> sent) {
     request = sent;
-    var unused =
-        sent.whenComplete(
-            (done, thrown) ->
-                stop(thrown != null ? thrown : new IOException("the body breaks off")));
+    var _ =
+        sent.whenComplete((done, thrown) ->
+            stop(thrown != null ? thrown : new IOException("the body breaks off")));
   }
 
   private synchronized void stop(Throwable why) {

@@ -94,10 +94,9 @@ final class Transport implements SdkAsyncHttpClient {
                     .responseHandler(call.responseHandler())
                     .build());
     if (large && !announced) {
-      var unused =
-          ended.whenComplete(
-              (done, failure) ->
-                  dueAnnouncements.addAndGet(failure == null || ended.isCancelled() ? 0 : 1));
+      var _ =
+          ended.whenComplete((done, failure) ->
+              dueAnnouncements.addAndGet(failure == null || ended.isCancelled() ? 0 : 1));
     }
     return ended;
   }

@@ -183,11 +183,10 @@ public final class UserProfile implements AccessKeys.Source {
       return Optional.empty();
     }
     return variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")
-        .or(
-            () ->
-                setting("services")
-                    .flatMap(section -> files.getSection("services", section))
-                    .flatMap(section -> section.property("s3.endpoint_url")))
+        .or(() ->
+            setting("services")
+                .flatMap(section -> files.getSection("services", section))
+                .flatMap(section -> section.property("s3.endpoint_url")))
         .or(() -> setting("s3.endpoint_url"))
         .or(() -> setting("endpoint_url"));
   }

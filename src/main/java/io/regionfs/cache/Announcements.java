@@ -69,20 +69,18 @@ final class Announcements {
       BiFunction<CachedList.Builder, List<CachedAt>, CachedList.Builder> add) {
     peers
         .byTracker(copies, peers.living())
-        .forEach(
-            (tracker, all) -> {
-              List<Boolean> continued = new ArrayList<>();
-              if (!peers.inBatches(
-                      tracker,
-                      all,
-                      some ->
-                          continued.add(
-                              peers.announce(
-                                  tracker, add.apply(sessionWith(tracker), some).build())))
-                  || continued.contains(false)) {
-                beginAgain(tracker);
-              }
-            });
+        .forEach((tracker, all) -> {
+          List<Boolean> continued = new ArrayList<>();
+          if (!peers.inBatches(
+                  tracker,
+                  all,
+                  some ->
+                      continued.add(
+                          peers.announce(tracker, add.apply(sessionWith(tracker), some).build())))
+              || continued.contains(false)) {
+            beginAgain(tracker);
+          }
+        });
   }
 
   private void beginAgain(NodeId tracker) {

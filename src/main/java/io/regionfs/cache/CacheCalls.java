@@ -160,9 +160,8 @@ public final class CacheCalls {
     Duration wait = range.getAtOnce() ? Duration.ZERO : RangeWaits.LONGEST_WAIT;
     return fetches
         .load(() -> admit(copy, range), CachedCopy.pieceAt(offset), wait)
-        .handle(
-            (done, failure) ->
-                failure != null || done ? answer(copy, range, failure) : notYet(copy));
+        .handle((done, failure) ->
+            failure != null || done ? answer(copy, range, failure) : notYet(copy));
   }
 
   /** As {@link Fetches#load} needs it. */

@@ -289,13 +289,12 @@ final class CopyAudit implements AutoCloseable {
       }
     }
     peers.living().stream().filter(byPrimary::containsKey).forEach(departures::watch);
-    byPrimary.forEach(
-        (host, inodes) -> {
-          if (!peers.inBatches(
-              host, inodes, some -> suspects.addAll(copiesOf(restores.missingAt(host, some))))) {
-            due.addAll(copiesOf(inodes));
-          }
-        });
+    byPrimary.forEach((host, inodes) -> {
+      if (!peers.inBatches(
+          host, inodes, some -> suspects.addAll(copiesOf(restores.missingAt(host, some))))) {
+        due.addAll(copiesOf(inodes));
+      }
+    });
     return suspects;
   }
 
@@ -312,7 +311,7 @@ final class CopyAudit implements AutoCloseable {
         throw e;
       }
       copy.setLastCopy(false);
-      boolean unused = cached.evict(copy);
+      var _ = cached.evict(copy);
       return;
     }
     copy.seen(file);
@@ -321,7 +320,7 @@ final class CopyAudit implements AutoCloseable {
     if (copy.isLastCopy() && last) {
       lost.add(copy);
     } else if (context.host().needsNoCopy(file)) {
-      boolean unused = cached.evict(copy);
+      var _ = cached.evict(copy);
     }
   }
 

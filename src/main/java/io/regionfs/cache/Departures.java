@@ -51,7 +51,7 @@ final class Departures {
       CompletableFuture<Void> told =
           FetchPool.forEach(
               watchers, host -> peers.regions().tellCache(host, call.toBuilder()), farewells);
-      boolean unused = environment.await(told, FAREWELL);
+      var _ = environment.await(told, FAREWELL);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

@@ -106,7 +106,7 @@ final class DiskPrefetches {
     }
     AtomicReference<@Nullable CacheReply> reply = new AtomicReference<>();
     try {
-      boolean unused =
+      boolean _ =
           peers
               .waits()
               .withPlaceIfFree(
@@ -156,7 +156,7 @@ final class DiskPrefetches {
     }
 
     Task start() {
-      var unused = outcome.completeAsync(this::finish, context.pool().demanded());
+      var _ = outcome.completeAsync(this::finish, context.pool().demanded());
       return this;
     }
 

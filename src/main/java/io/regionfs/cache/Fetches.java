@@ -125,10 +125,9 @@ final class Fetches {
     CompletableFuture<Void> task =
         CompletableFuture.completedFuture(null).thenRunAsync(fetch, context.pool().demanded());
     // Without a claim, the task's own end or failure stands for the arrival.
-    var unused = task.whenComplete((done, failure) -> claimed.complete(task));
-    return claimed.thenCompose(
-        arrival ->
-            context.environment().completeAfter(arrival.thenApply(done -> true), wait, false));
+    var _ = task.whenComplete((done, failure) -> claimed.complete(task));
+    return claimed.thenCompose(arrival ->
+        context.environment().completeAfter(arrival.thenApply(done -> true), wait, false));
   }
 
   /** See {@link Upstream#originIdleNanos}. */

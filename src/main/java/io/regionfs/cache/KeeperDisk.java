@@ -140,13 +140,12 @@ final class KeeperDisk {
 
   /** Adds this disk's counts to those of the caches. */
   void count(Function<InodeId, CacheCounts.Builder> counts) {
-    caches.forEach(
-        (top, cache) ->
-            counts
-                .apply(top)
-                .setDiskPieces(cache.known.count())
-                .setDiskBytes(cache.known.bytes())
-                .setDiskReadBytes(cache.readBytes.sum()));
+    caches.forEach((top, cache) ->
+        counts
+            .apply(top)
+            .setDiskPieces(cache.known.count())
+            .setDiskBytes(cache.known.bytes())
+            .setDiskReadBytes(cache.readBytes.sum()));
   }
 
   private synchronized RecentFile recent(InodeId file) {
@@ -223,7 +222,7 @@ final class KeeperDisk {
       Outcome outcome = disk.read(key, part, address, known || patient, cache.loadNanos.get());
       boolean read = outcome == Outcome.READ || outcome == Outcome.QUEUED;
       if (read && !known) {
-        long unused = confirm();
+        var _ = confirm();
       }
       if (outcome == Outcome.ABSENT && known) {
         disk.onLost();
@@ -243,7 +242,7 @@ final class KeeperDisk {
             return false;
           }
           Range all = new Range(CachedCopy.startOf(index), length, until);
-          boolean unused = loadOnce(all, address, origin);
+          var _ = loadOnce(all, address, origin);
         }
         return true;
       } finally {
@@ -279,7 +278,7 @@ final class KeeperDisk {
       }
       if (!disk.lagsBehind(usual)) {
         Claim claim = claim(keepers.lotOf(file, index), cache.began, keepers.share());
-        var unused =
+        var _ =
             disk.write(key, address, length, claim)
                 .thenAccept(stored -> cache.known.set(file.inode(), index, length, stored));
       }

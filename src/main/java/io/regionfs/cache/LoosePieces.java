@@ -158,7 +158,7 @@ final class LoosePieces {
     if (copy != null) {
       context.cached().onLoadFromOrigin(copy, 0);
       boolean unusedStored = fetches.fetchOf(copy).fetchThrough(piece, chain -> {}, false);
-      var unused = context.peers().join(file, copy.number(), 0, false);
+      var _ = context.peers().join(file, copy.number(), 0, false);
     }
     return true;
   }

@@ -109,7 +109,7 @@ public final class OriginFiles {
       onMapped(file.inode(), origins.prepareAndMap(file.inode(), waited));
     } else if (file.size() <= CachedCopy.PIECE_BYTES
         && origins.placeOf(file.inode()).keepersByPath()) {
-      long unused = origins.identify(file, waited); // its bytes may be on a disk
+      var _ = origins.identify(file, waited); // its bytes may be on a disk
     } else {
       origins.prepare(file.inode(), waited);
     }
@@ -192,7 +192,7 @@ public final class OriginFiles {
     }
     if (!check.isDone()) {
       overdue.put(top, check);
-      var unused = check.whenComplete((done, failure) -> overdue.remove(top, check));
+      var _ = check.whenComplete((done, failure) -> overdue.remove(top, check));
     }
   }
 
@@ -240,13 +240,12 @@ public final class OriginFiles {
     Map<Long, CacheCounts.Builder> all = new HashMap<>();
     Function<InodeId, CacheCounts.Builder> of =
         top -> all.computeIfAbsent(top.value(), key -> CacheCounts.newBuilder());
-    counts.forEach(
-        (top, own) ->
-            of.apply(top)
-                .setOpens(own.opens.sum())
-                .setMisses(own.misses.sum())
-                .setOpenedBytes(own.opened.sum())
-                .setReadBytes(own.read.sum()));
+    counts.forEach((top, own) ->
+        of.apply(top)
+            .setOpens(own.opens.sum())
+            .setMisses(own.misses.sum())
+            .setOpenedBytes(own.opened.sum())
+            .setReadBytes(own.read.sum()));
     origins.troubles().forEach((top, text) -> of.apply(top).setUnreachable(text));
     if (disk != null) {
       disk.count(of);

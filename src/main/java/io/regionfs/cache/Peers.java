@@ -98,7 +98,7 @@ final class Peers {
     return living.contains(file.home())
         ? file.home()
         : living.stream()
-            .max(Comparator.comparing(host -> Keepers.rank(file.inode().value(), host)))
+            .max(Comparator.comparingLong(host -> Keepers.rank(file.inode().value(), host)))
             .orElse(self);
   }
 

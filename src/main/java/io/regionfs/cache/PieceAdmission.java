@@ -176,7 +176,7 @@ final class PieceAdmission {
         relay(file, piece, end);
       }
     } else if (ticket != 0) {
-      var unused = fetches.admit(PieceClaim.needed(file, piece, ticket));
+      var _ = fetches.admit(PieceClaim.needed(file, piece, ticket));
     } else if (allOfPiece) {
       if (end > piece + 1 && !isAdmitted(file, piece)) {
         admit(file, piece, end, Reason.NEEDED);

@@ -106,11 +106,10 @@ final class Prefetches implements AutoCloseable {
         asked.stream().map(task -> task.outcome).toArray(CompletableFuture<?>[]::new);
     return environment
         .completeAfter(CompletableFuture.allOf(outcomes).thenApply(all -> true), ANSWER, false)
-        .thenApply(
-            done ->
-                CacheReply.newBuilder()
-                    .addAllOutcomes(asked.stream().map(Task::progress).toList())
-                    .build());
+        .thenApply(done ->
+            CacheReply.newBuilder()
+                .addAllOutcomes(asked.stream().map(Task::progress).toList())
+                .build());
   }
 
   private synchronized List<Task> tasksOf(Prefetch prefetch, boolean tooLarge) {
@@ -180,7 +179,7 @@ final class Prefetches implements AutoCloseable {
     }
 
     Task start() {
-      var unused = outcome.completeAsync(this::finish, run.threads);
+      var _ = outcome.completeAsync(this::finish, run.threads);
       return this;
     }
 
@@ -333,7 +332,7 @@ final class Prefetches implements AutoCloseable {
       AtomicBoolean elsewhere = new AtomicBoolean(!here);
       try (Upstream upstream = new Upstream(context, file, 0, ticket)) {
         Consumer<Integer> stream =
-            unused -> {
+            _ -> {
               for (int piece; (piece = takePiece(next, file, holes)) >= 0; ) {
                 requireAsked();
                 PieceClaim claim = PieceClaim.needed(file, piece, ticket);

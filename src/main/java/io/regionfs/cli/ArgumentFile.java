@@ -133,7 +133,7 @@ final class ArgumentFile {
   }
 
   private String lastWord() {
-    return words.isEmpty() ? "" : words.get(words.size() - 1);
+    return words.isEmpty() ? "" : words.getLast();
   }
 
   private static IllegalArgumentException notText() {

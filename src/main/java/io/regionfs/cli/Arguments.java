@@ -79,8 +79,7 @@ final class Arguments {
   }
 
   private boolean isValueDue() {
-    OptionSpec last =
-        words.isEmpty() ? null : command.optionsMap().get(words.get(words.size() - 1));
+    OptionSpec last = words.isEmpty() ? null : command.optionsMap().get(words.getLast());
     return last != null && last.arity().min() > 0;
   }
 

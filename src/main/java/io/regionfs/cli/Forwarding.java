@@ -69,7 +69,7 @@ final class Forwarding implements IExecutionStrategy {
   @Override
   public int execute(ParseResult program) {
     List<CommandLine> commands = program.asCommandLineList();
-    CommandLine last = commands.get(commands.size() - 1);
+    CommandLine last = commands.getLast();
     try {
       Optional<Path> implied =
           isHarmless(commands) && givenPaths(last).isEmpty() ? impliedMount() : Optional.empty();
@@ -101,8 +101,7 @@ final class Forwarding implements IExecutionStrategy {
 
   private static Optional<? extends RemoteMount> find(
       List<CommandLine> commands, Optional<Path> implied) throws IOException, InterruptedException {
-    List<Path> paths =
-        implied.map(List::of).orElseGet(() -> paths(commands.get(commands.size() - 1)));
+    List<Path> paths = implied.map(List::of).orElseGet(() -> paths(commands.getLast()));
     Optional<RemoteCluster> cluster = RemoteCluster.of(paths);
     return cluster.isEmpty() && isHarmless(commands) ? JobMount.of(paths, name(commands)) : cluster;
   }
@@ -120,7 +119,7 @@ final class Forwarding implements IExecutionStrategy {
   }
 
   private static boolean isForwarded(List<CommandLine> commands) {
-    CommandLine last = commands.get(commands.size() - 1);
+    CommandLine last = commands.getLast();
     return commands.size() > 1
         && (COMMANDS.contains(commands.get(1).getCommandName()) || isHarmless(commands))
         && last.getCommandSpec().positionalParameters().stream().anyMatch(Forwarding::isPath)
@@ -131,7 +130,7 @@ final class Forwarding implements IExecutionStrategy {
   }
 
   private static boolean isHarmless(List<CommandLine> commands) {
-    ParseResult last = commands.get(commands.size() - 1).getParseResult();
+    ParseResult last = commands.getLast().getParseResult();
     return HARMLESS.contains(name(commands))
         && !last.hasMatchedOption("--repair")
         && !last.hasMatchedOption("--meta");

@@ -48,7 +48,7 @@ final class SettingLine {
 
   private static boolean isMountOption(String word) {
     try {
-      var unused = MountFlags.parse(List.of(word));
+      var _ = MountFlags.parse(List.of(word));
       return true;
     } catch (IllegalArgumentException e) {
       return false;

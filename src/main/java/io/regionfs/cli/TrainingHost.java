@@ -33,7 +33,7 @@ public final class TrainingHost {
             .getCommand();
     MetaOptions options = command.options();
     Directories.makePrivate(options.stateDirectory());
-    try (MetaDaemon unused = MetaDaemon.start(options)) {
+    try (var _ = MetaDaemon.start(options)) {
       System.in.readAllBytes();
       Main.main(Arrays.copyOfRange(arguments, mount, arguments.length));
     }

@@ -60,7 +60,7 @@ record CallGate(ClusterMember self, FabricListener memory, AcceptedLanes lanes) 
     } else if (ticket != 0 && !memory.assign(ticket, sender.getNode(), sender.getIncarnation())) {
       responder.reply(Refusal.fenced());
     } else {
-      var unused =
+      var _ =
           memory
               .fenceAllBut(sender.getNode(), sender.getIncarnation())
               .thenRun(() -> services.handle(request, responder));
@@ -94,7 +94,7 @@ record CallGate(ClusterMember self, FabricListener memory, AcceptedLanes lanes) 
           .setLaneAddress(alias.laneAddress())
           .setLaneKey(alias.laneKey());
     }
-    var unused =
+    var _ =
         CompletableFuture.allOf(
                 lane.getFenceList().stream()
                     .map(memory::fence)

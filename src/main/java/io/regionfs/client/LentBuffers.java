@@ -84,7 +84,7 @@ final class LentBuffers implements RpcHandler, AutoCloseable {
       InodeId inode = made;
       buffer.inode(inode);
       buffers.put(inode, buffer);
-      boolean unused = metadata.closeWrite(inode, buffer.stat());
+      var _ = metadata.closeWrite(inode, buffer.stat());
       command.accept(() -> name(inode, directory, name));
       done = true;
       return () -> end(inode);
@@ -102,11 +102,11 @@ final class LentBuffers implements RpcHandler, AutoCloseable {
   }
 
   private void close(InodeId inode) {
-    var unused = metadata.close(inode, null);
+    var _ = metadata.close(inode, null);
   }
 
   private void name(InodeId inode, InodeId directory, Name name) {
-    Attributes unused = metadata.link(inode, directory, name);
+    var _ = metadata.link(inode, directory, name);
   }
 
   private static NewInode unnamed(InodeId directory, int mode, Caller caller, NodeId self) {
@@ -124,7 +124,7 @@ final class LentBuffers implements RpcHandler, AutoCloseable {
       return;
     }
     try {
-      var unused = metadata.endExport(inode);
+      var _ = metadata.endExport(inode);
     } catch (FsException e) {
       if (e.errno() != Errno.ENOENT) {
         throw e;
@@ -173,24 +173,22 @@ final class LentBuffers implements RpcHandler, AutoCloseable {
   }
 
   private HomeReply answer(HomeCall call, Access access) {
-    switch (call.getCallCase()) {
-      case READ_FILES -> {
-        return HomeReply.getDefaultInstance(); // each host reads them by itself
-      }
-      case CHECK_ALLOWANCES -> {
-        return HomeReply.getDefaultInstance(); // a program's memory counts for no quota
-      }
+    return switch (call.getCallCase()) {
+      case READ_FILES ->
+          // each host reads them by itself
+          HomeReply.getDefaultInstance();
+      case CHECK_ALLOWANCES ->
+          // a program's memory counts for no quota
+          HomeReply.getDefaultInstance();
       case FIND_MISSING -> {
         InodeList.Builder missing = InodeList.newBuilder();
         call.getFindMissing().getInodesList().stream()
             .filter(inode -> !buffers.containsKey(new InodeId(inode)))
             .forEach(missing::addInodes);
-        return HomeReply.newBuilder().setMissing(missing).build();
+        yield HomeReply.newBuilder().setMissing(missing).build();
       }
-      default -> {
-        return find(new InodeId(call.getInode())).answer(call, access);
-      }
-    }
+      default -> find(new InodeId(call.getInode())).answer(call, access);
+    };
   }
 
   /** Ends what the program has not ended. The metadata service removes the names. */

@@ -48,12 +48,9 @@ public record OwnLockUses(MetadataClient metadata, Supplier<List<WordWaiter>> wo
     Map<LockUse, LockUse> joined = new LinkedHashMap<>();
     single
         .sorted(OLDEST_FIRST)
-        .forEachOrdered(
-            use ->
-                joined.merge(
-                    use.toBuilder().clearProcesses().clearAgeMillis().build(),
-                    use,
-                    OwnLockUses::join));
+        .forEachOrdered(use ->
+            joined.merge(
+                use.toBuilder().clearProcesses().clearAgeMillis().build(), use, OwnLockUses::join));
     LockUses.Builder answer = LockUses.newBuilder().setTotal(joined.size());
     for (boolean waits : List.of(false, true)) {
       joined.values().stream()

@@ -29,7 +29,7 @@ public final class PortClaim implements AutoCloseable {
         of(address, port).ifPresent(claims::add);
       }
       if (claims.size() == addresses.size()) {
-        return claims;
+        return List.copyOf(claims);
       }
       claims.forEach(PortClaim::close);
     }

@@ -55,7 +55,7 @@ public final class RpcDispatcher implements RpcHandler {
   public void deferRecalls() {
     recalls =
         (request, responder) -> {
-          var unused = connectedCache.thenAccept(cache -> cache.handle(request, responder));
+          var _ = connectedCache.thenAccept(cache -> cache.handle(request, responder));
         };
   }
 

@@ -34,7 +34,7 @@ record CacheVolumes(HostMount mount, Path origins, Path secrets) {
               ? new CacheMessages.Add(data.commit(), resolve(origin).toString(), null, null, null)
               : new CacheMessages.Add(
                   data.commit(), origin, null, true, BucketSecret.in(secrets, secret).access());
-      var unused = mount.ask(ControlCommand.CACHE_ADD, add);
+      var _ = mount.ask(ControlCommand.CACHE_ADD, add);
     }
     if (secret != null) {
       login(data, secret);
@@ -56,7 +56,7 @@ record CacheVolumes(HostMount mount, Path origins, Path secrets) {
   void login(Directory data, String secret) throws IOException {
     AccessKeys keys = BucketSecret.in(secrets, secret).keys();
     if (!keys.equals(AccessKeys.NONE)) {
-      var unused =
+      var _ =
           mount.ask(
               ControlCommand.CACHE_LOGIN, new CacheMessages.Login(data.commit(), null, null, keys));
     }

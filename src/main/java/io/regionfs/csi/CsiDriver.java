@@ -4,7 +4,9 @@ import io.grpc.BindableService;
 import io.grpc.Server;
 import io.grpc.netty.NettyServerBuilder;
 import io.netty.channel.ChannelOption;
-import io.netty.channel.epoll.EpollEventLoopGroup;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.epoll.EpollIoHandler;
 import io.netty.channel.epoll.EpollServerDomainSocketChannel;
 import io.netty.channel.unix.DomainSocketAddress;
 import io.regionfs.posix.FileStat;
@@ -34,7 +36,8 @@ public final class CsiDriver implements AutoCloseable {
   /** Its level lasts only as long as this reference. */
   private final Logger grpcLog = Logger.getLogger("io.grpc");
 
-  private final EpollEventLoopGroup loop = new EpollEventLoopGroup(1, DaemonThreads.named("csi"));
+  private final EventLoopGroup loop =
+      new MultiThreadIoEventLoopGroup(1, DaemonThreads.named("csi"), EpollIoHandler.newFactory());
   private final ScheduledExecutorService renewals =
       Executors.newSingleThreadScheduledExecutor(DaemonThreads.named("csi-keys"));
   private final List<Server> servers = new ArrayList<>();
@@ -57,7 +60,7 @@ public final class CsiDriver implements AutoCloseable {
     this.mount = mount;
     this.claims = new Claims(mount, caches);
     this.inline = new InlineVolumes(mount, caches, inlineBytes);
-    var unused =
+    var _ =
         renewals.scheduleWithFixedDelay(
             new KeyRenewal(claims.provisioned(), caches),
             0,
@@ -121,6 +124,6 @@ public final class CsiDriver implements AutoCloseable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
-    var unused = loop.shutdownGracefully(0, 0, TimeUnit.SECONDS);
+    var _ = loop.shutdownGracefully(0, 0, TimeUnit.SECONDS);
   }
 }

@@ -31,9 +31,8 @@ public record HostMount(Path path, String host, Supplier<ControlClient> control)
     return MountTable.now()
         .at(path)
         .filter(MountTable.Mount::isRegionFs)
-        .orElseThrow(
-            () ->
-                new CommandException("RegionFS is not mounted on " + host + ": see the node's pod"))
+        .orElseThrow(() ->
+            new CommandException("RegionFS is not mounted on " + host + ": see the node's pod"))
         .device();
   }
 
@@ -48,7 +47,7 @@ public record HostMount(Path path, String host, Supplier<ControlClient> control)
   }
 
   private Directory walk(List<String> names, boolean makes) throws IOException {
-    var unused = device(); // else volumes would be made on the host's disk
+    var _ = device(); // else volumes would be made on the host's disk
     Directory at = Directory.at(path);
     for (String name : names) {
       try (Directory parent = at) {

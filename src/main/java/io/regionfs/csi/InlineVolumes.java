@@ -41,7 +41,7 @@ public final class InlineVolumes {
     try (Directory own = mount.make(List.of(TOP, mount.host()))) {
       if (own.stat().inode() != limited) {
         long inode = own.commit();
-        var unused =
+        var _ =
             mount.ask(
                 ControlCommand.QUOTA_SET,
                 new QuotaMessages.SetLimits(null, mostBytes, null, inode));

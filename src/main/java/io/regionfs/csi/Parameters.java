@@ -48,7 +48,7 @@ record Parameters(Map<String, String> values) {
           "an origin such as s3://BUCKET/PREFIX and a secret go together");
     }
     if (origin != null && isBucket) {
-      var unused = BucketAddress.parse(origin); // before it is stored with the volume
+      var _ = BucketAddress.parse(origin); // before it is stored with the volume
     }
     if (origin != null && parameters.values.size() > (isBucket ? 2 : 1)) {
       throw new IllegalArgumentException(

@@ -106,8 +106,7 @@ final class Volumes {
 
   private void limit(Directory data, long bytes) throws IOException {
     long files = Math.max(LEAST_FILES, bytes / BYTES_PER_FILE);
-    var unused =
-        mount.ask(setQuota, new QuotaMessages.SetLimits(files, bytes, null, data.commit()));
+    var _ = mount.ask(setQuota, new QuotaMessages.SetLimits(files, bytes, null, data.commit()));
   }
 
   /** Returns the new size. A volume never shrinks. */
@@ -129,7 +128,7 @@ final class Volumes {
 
   /** What pods see of a volume. The caller closes it. */
   Directory open(String name) throws IOException {
-    var unused = require(name);
+    var _ = require(name);
     try (Directory volume = mount.open(pathOf(name))) {
       return volume.open(DATA);
     }

@@ -120,7 +120,7 @@ public record CacheControl(
 
   ControlCommand.Empty addOptions(CacheMessages.Options request) {
     InodeId top = new InodeId(request.directory());
-    var unused = recordOf(top);
+    var _ = recordOf(top);
     boolean immutable = Boolean.TRUE.equals(request.immutable());
     if ((request.writable() || immutable) && !new CacheTree(metadata, top).isEmpty()) {
       throw new CommandException("only a new cache can become writable or immutable");
@@ -233,7 +233,7 @@ public record CacheControl(
 
   CacheMessages.Removed remove(CacheMessages.Remove request) {
     InodeId top = new InodeId(request.directory());
-    var unused = recordOf(top);
+    var _ = recordOf(top);
     return new CacheMessages.Removed(new CacheTree(metadata, top).remove(environment, REMOVING));
   }
 
@@ -262,12 +262,11 @@ public record CacheControl(
     if (service != null) {
       service
           .loadedBytes()
-          .forEach(
-              (top, bytes) ->
-                  all.merge(
-                      top.value(),
-                      CacheCounts.newBuilder().setLoadedBytes(bytes).build(),
-                      (own, loaded) -> own.toBuilder().mergeFrom(loaded).build()));
+          .forEach((top, bytes) ->
+              all.merge(
+                  top.value(),
+                  CacheCounts.newBuilder().setLoadedBytes(bytes).build(),
+                  (own, loaded) -> own.toBuilder().mergeFrom(loaded).build()));
     }
     return all;
   }

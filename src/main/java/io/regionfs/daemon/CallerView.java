@@ -178,7 +178,7 @@ final class CallerView {
     try {
       for (String name : path) {
         Name next = Name.of(name.getBytes(StandardCharsets.ISO_8859_1));
-        way.add(metadata.lookup(way.get(way.size() - 1), next).inode());
+        way.add(metadata.lookup(way.getLast(), next).inode());
       }
     } catch (FsException e) {
       requireAbsence(e);

@@ -41,7 +41,7 @@ record FileHomesAtService(MetadataClient metadata, Membership membership) implem
   @Override
   public void evictForBackup(InodeId file, long bytes) {
     if (metadata.evictions().isActive()) {
-      var unused = metadata.evictions().makeRoom(RoomNeed.ROOM_NEED_REPLICA, self(), bytes, file);
+      var _ = metadata.evictions().makeRoom(RoomNeed.ROOM_NEED_REPLICA, self(), bytes, file);
     }
   }
 

@@ -54,16 +54,15 @@ final class InheritedOpens {
   void resolveCommands(MetadataClient metadata) throws IOException {
     records
         .requests()
-        .resolveSent(
-            (client, sequence) -> {
-              Reply reply = metadata.outcomeOf(client, sequence);
-              if (reply == null) {
-                return RequestRecords.Outcome.UNKNOWN;
-              }
-              return reply.getErrno() == 0
-                  ? RequestRecords.Outcome.done(reply.getAttributes().getInode())
-                  : RequestRecords.Outcome.NOT_DONE;
-            });
+        .resolveSent((client, sequence) -> {
+          Reply reply = metadata.outcomeOf(client, sequence);
+          if (reply == null) {
+            return RequestRecords.Outcome.UNKNOWN;
+          }
+          return reply.getErrno() == 0
+              ? RequestRecords.Outcome.done(reply.getAttributes().getInode())
+              : RequestRecords.Outcome.NOT_DONE;
+        });
   }
 
   /**
@@ -139,10 +138,8 @@ final class InheritedOpens {
         resumed == null
             ? kept.getLocksList()
             : resumed.getLostLocksList().stream().map(kept::getLocks).toList();
-    dropped.forEach(
-        lock ->
-            lost.add(
-                new LockRecords.Owner(
-                    new InodeId(lock.getInode()), lock.getOwner(), lock.getFlock())));
+    dropped.forEach(lock ->
+        lost.add(
+            new LockRecords.Owner(new InodeId(lock.getInode()), lock.getOwner(), lock.getFlock())));
   }
 }

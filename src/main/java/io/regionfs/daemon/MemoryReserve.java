@@ -111,7 +111,7 @@ final class MemoryReserve implements AutoCloseable {
       return;
     }
     if (kernelWrites && free < wanted) {
-      var unused =
+      var _ =
           evictions.makeRoom(
               RoomNeed.ROOM_NEED_AT_HOST, self, Math.min(wanted - free, wanted / 2), null);
       task.runWithin(BUSY_PAUSE);

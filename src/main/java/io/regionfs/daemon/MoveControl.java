@@ -119,10 +119,9 @@ final class MoveControl {
     return lenders.stream()
         .filter(node -> node.name().equals(name))
         .findFirst()
-        .orElseThrow(
-            () ->
-                new CommandException(
-                    "no host " + name + " lends memory now: see 'regionfs host list'"));
+        .orElseThrow(() ->
+            new CommandException(
+                "no host " + name + " lends memory now: see 'regionfs host list'"));
   }
 
   private MoveMessages.Report move(MoveMessages.Move wanted, List<ClusterNode> lenders) {
@@ -170,10 +169,8 @@ final class MoveControl {
     if (lenders.stream()
         .filter(host -> host.isLoadKnown() && !host.drained())
         .map(ClusterNode::id)
-        .noneMatch(
-            host ->
-                !host.equals(from)
-                    && (host.equals(part.primary()) || part.inSync().contains(host)))) {
+        .noneMatch(host ->
+            !host.equals(from) && (host.equals(part.primary()) || part.inSync().contains(host)))) {
       throw new FsException(
           Errno.ENOSPC,
           "its other copies are on hosts that are drained or away, and no further host has room");

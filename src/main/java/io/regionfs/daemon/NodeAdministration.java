@@ -115,7 +115,7 @@ record NodeAdministration(
                 session.metadata(),
                 trouble));
     dispatcher.connectActivity(own);
-    var unused = peers.freshNodes(); // status needs a list also while the service is away
+    var _ = peers.freshNodes(); // status needs a list also while the service is away
     MetadataReport service = new MetadataReport(transport, this::currentReplicas, impatient);
     ClusterActivity all = new ClusterActivity(transport, Map.of(session.node(), own));
     ActivityReport activity =
@@ -153,12 +153,11 @@ record NodeAdministration(
     MetadataClient metadata = view.tree().metadata();
     Credentials user = ActingUser.own();
     MountChannel channel =
-        server.throughMount(
-            sender -> {
-              MountView mounts = CallerView.mountsOf(sender.thread());
-              CallerView seen = new CallerView(metadata, mounts, mount.device(), sender.inode());
-              return commands.handlers(new UserPaths(metadata, user, seen));
-            });
+        server.throughMount(sender -> {
+          MountView mounts = CallerView.mountsOf(sender.thread());
+          CallerView seen = new CallerView(metadata, mounts, mount.device(), sender.inode());
+          return commands.handlers(new UserPaths(metadata, user, seen));
+        });
     parts
         .mount()
         .control()
@@ -259,14 +258,12 @@ record NodeAdministration(
 
     ReplicaControl cached = view.cached();
     return List.of(
-        on(ControlCommand.STATUS, unused -> status.now()),
-        on(ControlCommand.IDENTIFY, unused -> MountedNodes.identity(parts.entry(), deployment)),
-        on(ControlCommand.PLATFORM, unused -> Platform.of(status.now())),
+        on(ControlCommand.STATUS, _ -> status.now()),
+        on(ControlCommand.IDENTIFY, _ -> MountedNodes.identity(parts.entry(), deployment)),
+        on(ControlCommand.PLATFORM, _ -> Platform.of(status.now())),
         on(ControlCommand.ACTIVITY, activity::now),
-        on(
-            ControlCommand.HISTORY,
-            unused -> new HostMessages.History(PageData.historyOf(activity))),
-        on(ControlCommand.RUNNING, unused -> parts.restarts().running()),
+        on(ControlCommand.HISTORY, _ -> new HostMessages.History(PageData.historyOf(activity))),
+        on(ControlCommand.RUNNING, _ -> parts.restarts().running()),
         on(ControlCommand.RESTART, request -> parts.restarts().handOver(request, parts)),
         on(ControlCommand.HAND_OVER, request -> parts.restarts().handOver(request, parts)),
         on(ControlCommand.PERSISTING, persisted::onReport),
@@ -275,27 +272,27 @@ record NodeAdministration(
         on(ControlCommand.CHECK_COPIES, regions::checkCopies),
         on(ControlCommand.QUOTA_SET, quotas::set),
         on(ControlCommand.QUOTA_COMMIT, quotas::commit),
-        on(ControlCommand.QUOTA_LIST, unused -> quotas.list()),
+        on(ControlCommand.QUOTA_LIST, _ -> quotas.list()),
         on(ControlCommand.QUOTA_CHECK, quotas::check),
         on(ControlCommand.CACHE_ADD, parts.caches()::add),
         on(ControlCommand.CACHE_OPTIONS, parts.caches()::addOptions),
         on(ControlCommand.CACHE_LOGIN, parts.caches()::login),
         on(ControlCommand.CACHE_REFRESH, parts.caches()::refresh),
-        on(ControlCommand.CACHE_LIST, unused -> parts.caches().list()),
+        on(ControlCommand.CACHE_LIST, _ -> parts.caches().list()),
         on(ControlCommand.CACHE_REMOVE, parts.caches()::remove),
         on(ControlCommand.TREE, tree::list),
         on(
             ControlCommand.ABSENT_HOLDER,
             request -> tree.absentHolder(request, new UserPaths(ofCommands, Credentials.root()))),
         on(ControlCommand.MISSING, tree::missing),
-        on(ControlCommand.HOSTS, unused -> tree.hosts()),
+        on(ControlCommand.HOSTS, _ -> tree.hosts()),
         on(ControlCommand.HOST_FORGET, request -> tree.forget(request, deployment)),
         on(ControlCommand.MOVE, moves::move),
         on(ControlCommand.PREFETCH, cached::prefetch),
         on(ControlCommand.EVICT, cached::evict),
         on(ControlCommand.DRAIN, moves::drain),
         on(ControlCommand.LEARN_REPLICAS, this::learn),
-        on(ControlCommand.REPLICAS, unused -> service()));
+        on(ControlCommand.REPLICAS, _ -> service()));
   }
 
   private List<InetSocketAddress> currentReplicas() {

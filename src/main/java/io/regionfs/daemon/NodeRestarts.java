@@ -287,14 +287,13 @@ final class NodeRestarts implements AutoCloseable {
 
   private static void awaitWarm(Process successor, String logs) throws IOException {
     CompletableFuture<Boolean> warm = new CompletableFuture<>();
-    var unused =
+    var _ =
         warm.completeOnTimeout(false, Watchdog.PATIENCE.toSeconds(), TimeUnit.SECONDS)
-            .thenAccept(
-                inTime -> {
-                  if (!inTime) {
-                    successor.destroyForcibly();
-                  }
-                });
+            .thenAccept(inTime -> {
+              if (!inTime) {
+                successor.destroyForcibly();
+              }
+            });
     String reason = logs;
     try (BufferedReader said = successor.inputReader(StandardCharsets.UTF_8)) {
       for (String line = said.readLine(); line != null; line = said.readLine()) {

@@ -50,7 +50,7 @@ record QuotaControl(
   }
 
   QuotaMessages.LimitsSet set(QuotaMessages.SetLimits request) {
-    var unused = commit(request);
+    var _ = commit(request);
     boolean needsNodes = request.user() != null || request.maxBytes() != null;
     return new QuotaMessages.LimitsSet(needsNodes ? awaitNodes() : List.of());
   }

@@ -145,13 +145,12 @@ record RegionReporter(Metadata metadata, RpcTransport transport, NodeId self, St
         atHome != null
             ? atHome.getCopiesList()
             : file.layout().part(0).inSync().stream()
-                .map(
-                    host ->
-                        CopyReport.newBuilder()
-                            .setNode(host.value())
-                            .setComplete(true)
-                            .setCopied(file.size())
-                            .build())
+                .map(host ->
+                    CopyReport.newBuilder()
+                        .setNode(host.value())
+                        .setComplete(true)
+                        .setCopied(file.size())
+                        .build())
                 .toList();
     return reports.stream()
         .filter(copy -> found.apply(new NodeId(copy.getNode())) != Bytes.LOST)

@@ -100,9 +100,9 @@ final class Rehearsal {
 
   private static void discard(NodeOptions options) throws IOException {
     if (Files.isDirectory(LentDirectory.base(options))) {
-      var unused = LentDirectory.remove(LentDirectory.base(options));
+      var _ = LentDirectory.remove(LentDirectory.base(options));
     }
-    var unused = Discarding.names(options.stateDirectory());
+    var _ = Discarding.names(options.stateDirectory());
     try (Stream<Path> files = Files.list(options.stateDirectory())) {
       for (Path file : files.filter(Files::isRegularFile).toList()) {
         Files.delete(file);
@@ -122,7 +122,7 @@ final class Rehearsal {
               .filter(MOUNT_CLASSES.asMatchPredicate())
               .toList()) {
         try {
-          var unused =
+          var _ =
               Class.forName(
                       entry.replace(".class", "").replace('/', '.'),
                       false,

@@ -82,14 +82,13 @@ final class ReplicaControl {
       return new ReplicaMessages.Report(
           "",
           hosts.askCache(node.id(), call).getOutcomesList().stream()
-              .map(
-                  one ->
-                      new ReplicaMessages.Outcome(
-                          one.getFinished(),
-                          one.getBytes(),
-                          one.getError(),
-                          one.getDiskBytes(),
-                          one.getOnlyOnDisks()))
+              .map(one ->
+                  new ReplicaMessages.Outcome(
+                      one.getFinished(),
+                      one.getBytes(),
+                      one.getError(),
+                      one.getDiskBytes(),
+                      one.getOnlyOnDisks()))
               .toList());
     } catch (FsException e) {
       return refusal(e.detail());

@@ -49,7 +49,7 @@ final class RootDirectory implements PermissionRules.Inodes {
     } catch (FsException e) {
       throw new CommandException(refusal.formatted("this user lacks the permission"), e);
     }
-    var unused = files.setAttributes(InodeId.ROOT, change.get());
+    var _ = files.setAttributes(InodeId.ROOT, change.get());
   }
 
   @Override

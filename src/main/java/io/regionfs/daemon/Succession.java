@@ -88,7 +88,7 @@ final class Succession {
   void awaitHandover() throws IOException, InterruptedException {
     long parent = ProcessHandle.current().parent().map(ProcessHandle::pid).orElse(0L);
     long start = Processes.startOf(parent);
-    var unused = options.fuseOptions(); // refuses what this user may not ask for
+    var _ = options.fuseOptions(); // refuses what this user may not ask for
     if (!options.ownsCluster()) {
       new ServiceRoute(options).probe(); // the secret's file may have changed
     }
@@ -193,11 +193,10 @@ final class Succession {
   void beforeReplay(List<Path> journal) throws IOException {
     records()
         .requests()
-        .resolveJournaled(
-            (id, number) ->
-                JournalReplay.has(journal, id, number)
-                    ? RequestRecords.Outcome.done(0)
-                    : RequestRecords.Outcome.NOT_DONE);
+        .resolveJournaled((id, number) ->
+            JournalReplay.has(journal, id, number)
+                ? RequestRecords.Outcome.done(0)
+                : RequestRecords.Outcome.NOT_DONE);
   }
 
   JournalReplay.Listener duringReplay(Membership membership) {
@@ -207,7 +206,7 @@ final class Succession {
         resume();
       }
 
-      /**
+      /*
        * The journal may have made files that are open, or closed some that are open again under the
        * delegation.
        */
@@ -222,7 +221,7 @@ final class Succession {
       }
 
       private void resume() {
-        var unused = membership.resume(new InheritedOpens(records()).keepingAll());
+        var _ = membership.resume(new InheritedOpens(records()).keepingAll());
       }
     };
   }
@@ -310,7 +309,7 @@ final class Succession {
   }
 
   private static void after(Duration time, Runnable task) {
-    var unused =
+    var _ =
         SystemEnvironment.ofProcess()
             .schedule(time, () -> DaemonThreads.execute(task, "succession"));
   }

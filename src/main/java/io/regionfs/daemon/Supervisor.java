@@ -271,7 +271,7 @@ public final class Supervisor {
             connection.descriptor(),
             "see this container's log");
     try {
-      var unused =
+      var _ =
           before.ask(
               ControlCommand.HAND_OVER,
               new RestartMessages.HandOver(successor.pid(), ClusterVersion.LATEST));
@@ -324,7 +324,7 @@ public final class Supervisor {
         throw new IOException("the node cannot start: see the logs of this host's two pods");
       }
       if (note().node() == started.pid()) {
-        var unused = relieveWatchdog();
+        var _ = relieveWatchdog();
       }
       TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
     }

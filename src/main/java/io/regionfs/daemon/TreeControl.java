@@ -160,7 +160,7 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
   }
 
   HostMessages.Hosts hosts() {
-    var unused = metadata.space(InodeId.ROOT); // waits until a new leader has the figures
+    var _ = metadata.space(InodeId.ROOT); // waits until a new leader has the figures
     return new HostMessages.Hosts(
         metadata.nodes().stream().map(HostMessages.Host::of).toList(), null);
   }

@@ -22,7 +22,7 @@ record UserCaches(CacheControl control, UserPaths paths) {
         new ControlServer.Handler<>(ControlCommand.CACHE_LOGIN, this::login),
         new ControlServer.Handler<>(ControlCommand.CACHE_REFRESH, this::refresh),
         new ControlServer.Handler<>(ControlCommand.CACHE_REMOVE, this::remove),
-        new ControlServer.Handler<>(ControlCommand.CACHE_LIST, unused -> list()));
+        new ControlServer.Handler<>(ControlCommand.CACHE_LIST, _ -> list()));
   }
 
   ControlCommand.Empty add(CacheMessages.Add request) {

@@ -83,7 +83,7 @@ final class UserPaths {
   /** The host for which the user's stat of this path fails with EIO; null: none. */
   @Nullable String absentHolder(String path) {
     try {
-      var unused = resolve(path, false);
+      var _ = resolve(path, false);
       return null;
     } catch (AbsentHolderException e) {
       return e.host();

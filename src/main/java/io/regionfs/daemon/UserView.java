@@ -30,15 +30,15 @@ record UserView(
   List<ControlServer.Handler<?, ?>> handlers(UserPaths paths) {
     return List.of(
         new ControlServer.Handler<>(
-            ControlCommand.HOSTS, unused -> new HostMessages.Hosts(tree.hosts().hosts(), self)),
-        new ControlServer.Handler<>(ControlCommand.PLATFORM, unused -> Platform.of(status.now())),
+            ControlCommand.HOSTS, _ -> new HostMessages.Hosts(tree.hosts().hosts(), self)),
+        new ControlServer.Handler<>(ControlCommand.PLATFORM, _ -> Platform.of(status.now())),
         new ControlServer.Handler<>(
             ControlCommand.PREFETCH, new UserPrefetches(cached, paths)::prefetch),
         new ControlServer.Handler<>(ControlCommand.REGION, request -> describe(request, paths)),
         new ControlServer.Handler<>(ControlCommand.TREE, request -> list(request, paths)),
         new ControlServer.Handler<>(
             ControlCommand.ABSENT_HOLDER, request -> tree.absentHolder(request, paths)),
-        new ControlServer.Handler<>(ControlCommand.QUOTA_LIST, unused -> quotasOf(paths)),
+        new ControlServer.Handler<>(ControlCommand.QUOTA_LIST, _ -> quotasOf(paths)),
         new ControlServer.Handler<>(
             ControlCommand.ACTIVITY,
             request -> new VisibleReports(paths).of(activity.now(request))));
@@ -84,11 +84,10 @@ record UserView(
     int prefix = quotas.mountPoint().length();
     return new QuotaMessages.Quotas(
         quotas.list().quotas().stream()
-            .filter(
-                quota ->
-                    quota.directory() == null
-                        ? uid.equals(quota.user())
-                        : paths.maySee(NativeText.of(quota.directory().substring(prefix))))
+            .filter(quota ->
+                quota.directory() == null
+                    ? uid.equals(quota.user())
+                    : paths.maySee(NativeText.of(quota.directory().substring(prefix))))
             .toList());
   }
 }

@@ -27,13 +27,12 @@ public final class AttemptGuard {
   /** As {@link #run}, but a check that this thread has already is made too. */
   public static void runAlso(Runnable check, Runnable operation) {
     Runnable outer = CHECK.get();
-    CHECK.set(
-        () -> {
-          check.run();
-          if (outer != null) {
-            outer.run();
-          }
-        });
+    CHECK.set(() -> {
+      check.run();
+      if (outer != null) {
+        outer.run();
+      }
+    });
     try {
       operation.run();
     } finally {

@@ -97,7 +97,7 @@ public final class ChangedBytes {
       }
       stretches.add(start == first && end >= last ? this : within(start, end));
     }
-    return stretches;
+    return List.copyOf(stretches);
   }
 
   public boolean isEmpty() {

@@ -113,7 +113,7 @@ public final class HostSurvey {
                     .forEach(host -> fullUntil.put(host.id(), now + STAYS_FULL.toNanos()));
                 return all;
               }
-              Answers unused =
+              Answers _ =
                   ask(
                       metadata.recentNodes().stream()
                           .filter(host -> host.id().equals(self) && host.isLender())
@@ -194,8 +194,8 @@ public final class HostSurvey {
    */
   public void awaitRemovals() {
     List<ClusterNode> hosts = lenders(host -> true);
-    Answers unused = ask(hosts, this::isAvoided, true);
-    unused = ask(hosts, this::isAvoided, true); // homes free what others have just committed
+    var _ = ask(hosts, this::isAvoided, true);
+    var _ = ask(hosts, this::isAvoided, true); // homes free what others have just committed
   }
 
   private Answers ask(

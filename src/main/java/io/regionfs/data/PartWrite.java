@@ -51,7 +51,7 @@ public final class PartWrite {
   }
 
   public long end() {
-    return pieces.get(pieces.size() - 1).end();
+    return pieces.getLast().end();
   }
 
   public int bytes() {

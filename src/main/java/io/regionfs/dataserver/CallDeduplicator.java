@@ -76,7 +76,7 @@ final class CallDeduplicator {
       earlier = caller.answers.putIfAbsent(request.getSequence(), mine);
     }
     if (earlier != null) {
-      var unused = earlier.thenAccept(answer);
+      var _ = earlier.thenAccept(answer);
       return;
     }
     Reply reply = work.get();
@@ -91,7 +91,7 @@ final class CallDeduplicator {
 
   @GuardedBy("this")
   private Caller heard(long id) {
-    Caller caller = callers.computeIfAbsent(id, unused -> new Caller());
+    Caller caller = callers.computeIfAbsent(id, _ -> new Caller());
     caller.heardAt = environment.nanos();
     if (callers.size() > mostCallers) {
       Map.Entry<Long, Caller> silent = callers.entrySet().iterator().next();

@@ -223,7 +223,7 @@ final class DataCalls {
     boolean readOnly = access != Access.REMOTE_WRITE;
 
     InodeId inode = new InodeId(call.getInode());
-    switch (call.getCallCase()) {
+    return switch (call.getCallCase()) {
       case ATTACH -> {
         boolean mayBeNew =
             call.getAttach().getMayBeNew() && !memory.lostUnreported().contains(inode);
@@ -234,35 +234,30 @@ final class DataCalls {
           region.slot().tracker().onAttached(hasEnded);
         }
         boolean swaps = !readOnly && region.lentSlot().attach(call.getAttach().getHasAtomics());
-        return HomeReplies.attached(
+        yield HomeReplies.attached(
             region, inode, memory.slotPlace(region, access), swaps, memory.generation());
       }
       case FENCE -> {
         if (call.getFencesTurns()) {
           memory.find(inode).layoutFence().ensure(call.getFence());
-          return HomeReplies.DONE;
+          yield HomeReplies.DONE;
         }
-        return HomeReplies.fenced(memory.fence(inode, NodeId.NONE, call.getFence()));
+        yield HomeReplies.fenced(memory.fence(inode, NodeId.NONE, call.getFence()));
       }
       case RETURN_LOAN -> {
         memory.endLoan(call.getReturnLoan());
-        return HomeReplies.DONE;
+        yield HomeReplies.DONE;
       }
-      case DROP -> {
-        return drop(inode, call.getDropFurtherList());
-      }
-      case STAT -> {
-        return call.getMaybeUnwritten() && memory.wasNeverWritten(inode)
-            ? HomeReplies.UNWRITTEN
-            : HomeReplies.stat(findAsHome(call), inode, call.getChangesSince());
-      }
-      case EXPOSE -> {
-        return expose(find(call), call, caller, access);
-      }
+      case DROP -> drop(inode, call.getDropFurtherList());
+      case STAT ->
+          call.getMaybeUnwritten() && memory.wasNeverWritten(inode)
+              ? HomeReplies.UNWRITTEN
+              : HomeReplies.stat(findAsHome(call), inode, call.getChangesSince());
+      case EXPOSE -> expose(find(call), call, caller, access);
       case TAKE_WRITE_LEASE -> {
         TakeWriteLease ask = call.getTakeWriteLease();
         PrimaryReplica primary = PrimaryReplica.of(find(call));
-        return HomeReplies.writeLease(
+        yield HomeReplies.writeLease(
             primary == null
                 ? WriteLeaseHolder.Grant.NONE
                 : primary
@@ -272,7 +267,7 @@ final class DataCalls {
       case EQUAL_BACKUPS -> {
         PrimaryReplica primary = PrimaryReplica.of(find(call));
         List<Backup> equal = primary == null ? List.of() : primary.equalBackups();
-        return HomeReplies.writeLease(new WriteLeaseHolder.Grant(equal, false));
+        yield HomeReplies.writeLease(new WriteLeaseHolder.Grant(equal, false));
       }
       case RETURN_WRITE_LEASE -> {
         PrimaryReplica primary = PrimaryReplica.of(find(call));
@@ -280,15 +275,12 @@ final class DataCalls {
           WriteLeaseEnd end = call.getReturnWriteLease();
           primary.writer().returned(end.getNumber(), end.getComplete());
         }
-        return HomeReplies.DONE;
+        yield HomeReplies.DONE;
       }
-      case RECALL_WRITE_LEASE -> {
-        return HomeReplies.writeLeaseEnd(leases().recall(call.getRecallWriteLease()));
-      }
-      default -> {
-        return answer(call, caller, inode, find(call));
-      }
-    }
+      case RECALL_WRITE_LEASE ->
+          HomeReplies.writeLeaseEnd(leases().recall(call.getRecallWriteLease()));
+      default -> answer(call, caller, inode, find(call));
+    };
   }
 
   /** The region, or the backup or cached copy of it that the call names. */
@@ -522,7 +514,7 @@ final class DataCalls {
     }
     if (id != 0 && call.getUnansweredNanos() > 0) {
       long sentAt = memory.environment().nanos() - call.getUnansweredNanos();
-      long unused =
+      var _ =
           logFor(call)
               .find(region, new AppendQuery(id, sentAt, false, false, call.getAppendRecords()));
     }
@@ -622,7 +614,7 @@ final class DataCalls {
     }
     Store ask = call.getStore();
     ChangedBytes changed = changedBytes(ask, length);
-    long unused =
+    long _ =
         withAddress(
             length,
             source,
@@ -663,7 +655,7 @@ final class DataCalls {
     if (ask.getTurn() == 0) {
       takeTurn(region, caller);
     } else {
-      var unused = region.appendTurn().resume(ask.getTurn());
+      var _ = region.appendTurn().resume(ask.getTurn());
     }
     try {
       return log.record(

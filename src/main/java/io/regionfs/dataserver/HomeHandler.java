@@ -120,7 +120,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   /** Stores into this host's mappings have to reach waiters as they reach borrowers. */
   private void writeBackForWaiters(List<InodeId> files) {
     try {
-      var unused = mapped.onBorrowed(files, false);
+      var _ = mapped.onBorrowed(files, false);
     } catch (FsException e) {
       LOG.debug("No pages are written back for waiters: {}", e.getMessage());
     }
@@ -148,12 +148,11 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
    */
   public Map<String, Long> callCounts() {
     Map<String, Long> result = new TreeMap<>();
-    counts.forEach(
-        (kind, count) -> {
-          if (count.sum() > 0) {
-            result.put(kind.name().toLowerCase(Locale.ROOT), count.sum());
-          }
-        });
+    counts.forEach((kind, count) -> {
+      if (count.sum() > 0) {
+        result.put(kind.name().toLowerCase(Locale.ROOT), count.sum());
+      }
+    });
     return result;
   }
 
@@ -165,7 +164,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   @Override
   public void handle(Request request, RpcResponder responder) {
     if (request.hasIntroduction()) {
-      var unused =
+      var _ =
           changes
               .endOfFenced(request.getSender().getNode())
               .thenRun(() -> responder.reply(Reply.getDefaultInstance()));
@@ -196,7 +195,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
     CompletableFuture<?> loaded =
         known != null && call.hasReadFiles() ? known.loadFor(call.getReadFiles()) : null;
     if (loaded != null) {
-      var unused = loaded.whenComplete((done, e) -> dispatch(request, responder));
+      var _ = loaded.whenComplete((done, e) -> dispatch(request, responder));
       return;
     }
     // A write-back may itself be waiting for a backup or a move.
@@ -207,17 +206,16 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
     if (ready == null || ready.isDone()) {
       dispatch(request, responder);
     } else {
-      var unused =
+      var _ =
           writeBacks
               .briefly(ready)
-              .whenComplete(
-                  (done, e) -> {
-                    if (e == null) {
-                      dispatch(request, responder);
-                    } else {
-                      responder.reply(failure(call, e.getCause()));
-                    }
-                  });
+              .whenComplete((done, e) -> {
+                if (e == null) {
+                  dispatch(request, responder);
+                } else {
+                  responder.reply(failure(call, e.getCause()));
+                }
+              });
     }
   }
 
@@ -293,27 +291,24 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   /** Also for a read-only host. No thread waits while pages are written back. */
   private void answerBorrower(HomeCall call, RpcResponder responder) {
     Borrow ask = call.getBorrow();
-    var unused =
+    var _ =
         CompletableFuture.completedFuture(ask.getInodesList())
             .thenApply(numbers -> numbers.stream().map(InodeId::new).toList())
-            .thenCompose(
-                files ->
-                    ask.getOpening()
-                        ? writeBacks.forTicket(
-                            ask.getTicket(), () -> mapped.onBorrowed(files, true))
-                        : mapped.onBorrowed(files, false))
+            .thenCompose(files ->
+                ask.getOpening()
+                    ? writeBacks.forTicket(ask.getTicket(), () -> mapped.onBorrowed(files, true))
+                    : mapped.onBorrowed(files, false))
             .handle((done, e) -> e == null ? HomeReplies.DONE : failure(call, e.getCause()))
             .thenAccept(responder::reply);
   }
 
   /** No thread waits while the bytes that a peer wants are fetched. */
   private void answerCache(Request request, RpcResponder responder) {
-    var unused =
+    var _ =
         CompletableFuture.completedFuture(request.getHome())
             .thenCompose(call -> askCache(call, CallerAccess.of(request, responder)))
-            .handle(
-                (reply, e) ->
-                    e == null ? HomeReplies.cache(reply) : failure(request.getHome(), e.getCause()))
+            .handle((reply, e) ->
+                e == null ? HomeReplies.cache(reply) : failure(request.getHome(), e.getCause()))
             .thenAccept(responder::reply);
   }
 

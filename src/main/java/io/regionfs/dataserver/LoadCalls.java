@@ -45,19 +45,16 @@ final class LoadCalls implements AutoCloseable {
     Replicator backups = replicator;
     CompletableFuture<Boolean> freed =
         memory.environment().completeAfter(new CompletableFuture<>(), REMOVALS, false);
-    var unused = freed.thenAccept(all -> reply.accept(load(!all && memory.isFreeing())));
-    workers.executeUnlessClosed(
-        () -> {
-          try {
-            finishRemovals.run();
-          } catch (FsException e) {
-            LOG.debug("Removed files may still hold memory: {}", e.getMessage());
-          }
-          var unusedToo =
-              memory
-                  .removalsInProgress()
-                  .thenRun(() -> backups.afterDrops(() -> freed.complete(true)));
-        });
+    var _ = freed.thenAccept(all -> reply.accept(load(!all && memory.isFreeing())));
+    workers.executeUnlessClosed(() -> {
+      try {
+        finishRemovals.run();
+      } catch (FsException e) {
+        LOG.debug("Removed files may still hold memory: {}", e.getMessage());
+      }
+      var unusedToo =
+          memory.removalsInProgress().thenRun(() -> backups.afterDrops(() -> freed.complete(true)));
+    });
   }
 
   private Reply load(boolean stillFreeing) {

@@ -32,12 +32,11 @@ final class WriteBackWaits {
   CompletableFuture<Void> briefly(CompletableFuture<Void> writeBack) {
     return environment
         .completeAfter(writeBack.thenApply(done -> true), HELD, false)
-        .thenAccept(
-            inTime -> {
-              if (!inTime) {
-                throw new FsException(Errno.EAGAIN, "the home is writing back mapped pages");
-              }
-            });
+        .thenAccept(inTime -> {
+          if (!inTime) {
+            throw new FsException(Errno.EAGAIN, "the home is writing back mapped pages");
+          }
+        });
   }
 
   /**
@@ -48,15 +47,14 @@ final class WriteBackWaits {
     CompletableFuture<Void> begun = slow.get(ticket);
     CompletableFuture<Void> writeBack = begun != null ? begun : start.get();
     return briefly(writeBack)
-        .whenComplete(
-            (done, failure) -> {
-              if (failure != null && slow.putIfAbsent(ticket, writeBack) == null) {
-                var unused = writeBack.whenComplete((ended, failed) -> forgetLater(ticket));
-              }
-            });
+        .whenComplete((done, failure) -> {
+          if (failure != null && slow.putIfAbsent(ticket, writeBack) == null) {
+            var _ = writeBack.whenComplete((ended, failed) -> forgetLater(ticket));
+          }
+        });
   }
 
   private void forgetLater(long ticket) {
-    var unused = environment.schedule(REMEMBERED, () -> slow.keySet().remove(ticket));
+    var _ = environment.schedule(REMEMBERED, () -> slow.keySet().remove(ticket));
   }
 }

@@ -154,7 +154,7 @@ final class AllowanceLedger {
         return null;
       }
     }
-    return accounts.computeIfAbsent(scope, unused -> new Account(environment.nanos()));
+    return accounts.computeIfAbsent(scope, _ -> new Account(environment.nanos()));
   }
 
   /** The command with this number uses a part of an allowance. */
@@ -238,18 +238,17 @@ final class AllowanceLedger {
       batch.setAllowances(HostAllowanceList.getDefaultInstance());
     }
     long now = environment.nanos();
-    accounts.forEach(
-        (scope, account) -> {
-          boolean inUse =
-              !batch.getIdle() && (account.waiting > 0 || now - account.used < UNUSED_NANOS);
-          if (!inUse) {
-            account.giveUp();
-          }
-          if (inUse || !account.isEmpty()) {
-            account.stated = request(scope, account, inUse && now - account.aheadFrom >= 0);
-            batch.getAllowancesBuilder().addAllowances(account.stated);
-          }
-        });
+    accounts.forEach((scope, account) -> {
+      boolean inUse =
+          !batch.getIdle() && (account.waiting > 0 || now - account.used < UNUSED_NANOS);
+      if (!inUse) {
+        account.giveUp();
+      }
+      if (inUse || !account.isEmpty()) {
+        account.stated = request(scope, account, inUse && now - account.aheadFrom >= 0);
+        batch.getAllowancesBuilder().addAllowances(account.stated);
+      }
+    });
     reserved |= batch.hasAllowances();
   }
 
@@ -283,19 +282,18 @@ final class AllowanceLedger {
 
   void checkInvariants() {
     assert answered <= begun : "a batch is answered that was not sent";
-    accounts.forEach(
-        (scope, account) -> {
-          Amount charged = Amount.NONE;
-          for (Charge charge : charges) {
-            charged = charge.account == account ? charged.plus(charge.amount) : charged;
-          }
-          assert account.taken.equals(charged)
-              : scope + " counts " + account.taken + " for commands with " + charged;
-          assert account.has(Amount.NONE) : scope + " is overdrawn: " + account.available;
-          assert reserved || account.available.equals(Amount.NONE)
-              : scope + " has room that the service does not reserve";
-          assert account.waiting > 0 || account.needed.equals(Amount.NONE)
-              : scope + " asks for room that nobody needs";
-        });
+    accounts.forEach((scope, account) -> {
+      Amount charged = Amount.NONE;
+      for (Charge charge : charges) {
+        charged = charge.account == account ? charged.plus(charge.amount) : charged;
+      }
+      assert account.taken.equals(charged)
+          : scope + " counts " + account.taken + " for commands with " + charged;
+      assert account.has(Amount.NONE) : scope + " is overdrawn: " + account.available;
+      assert reserved || account.available.equals(Amount.NONE)
+          : scope + " has room that the service does not reserve";
+      assert account.waiting > 0 || account.needed.equals(Amount.NONE)
+          : scope + " asks for room that nobody needs";
+    });
   }
 }

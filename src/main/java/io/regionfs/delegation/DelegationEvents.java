@@ -80,12 +80,11 @@ final class DelegationEvents implements AutoCloseable {
 
   /** As {@link #call}. */
   void run(Consumer<DelegationState> event) {
-    boolean unused =
-        call(
-            now -> {
-              event.accept(now);
-              return true;
-            });
+    boolean _ =
+        call(now -> {
+          event.accept(now);
+          return true;
+        });
   }
 
   /** Repeats the event of a blocking call until it returns something else than a wait. */
@@ -109,7 +108,7 @@ final class DelegationEvents implements AutoCloseable {
 
   /** Returns when the state is as wanted. */
   void await(Caller caller, Predicate<DelegationState> wanted) {
-    Step unused = nextStep(caller, now -> wanted.test(now) ? Step.NONE : Step.WAIT);
+    Step _ = nextStep(caller, now -> wanted.test(now) ? Step.NONE : Step.WAIT);
   }
 
   @SuppressWarnings("WaitNotInLoop") // the caller loops
@@ -117,7 +116,7 @@ final class DelegationEvents implements AutoCloseable {
     state.journal.onWait();
     try {
       setAlarm();
-      long unused = changed.awaitNanos(mostNanos);
+      var _ = changed.awaitNanos(mostNanos);
     } finally {
       state.journal.onWaitEnded();
     }
@@ -140,7 +139,7 @@ final class DelegationEvents implements AutoCloseable {
 
   /** No thread waits longer than this from now on. */
   void giveUpAfter(Duration limit) {
-    run(unused -> lastWaits = environment.nanos() + limit.toNanos());
+    run(_ -> lastWaits = environment.nanos() + limit.toNanos());
   }
 
   private void leave() {
@@ -180,7 +179,7 @@ final class DelegationEvents implements AutoCloseable {
         sender.execute(send);
       }
     } catch (OutOfMemoryError e) { // no thread can be started now
-      var unused = environment.schedule(NO_THREAD_PAUSE, this::startSender);
+      var _ = environment.schedule(NO_THREAD_PAUSE, this::startSender);
     }
   }
 

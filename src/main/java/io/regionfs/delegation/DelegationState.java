@@ -360,7 +360,7 @@ final class DelegationState {
     for (long file : files.isEmpty() ? files : client.reportOpen(files)) {
       if (names.isClosed(file)) {
         Open.Builder open = Open.newBuilder().setInode(file).setNode(node);
-        Step unused =
+        var _ =
             apply(Description.of(Operation.newBuilder().setOpen(open).build()), List.of(), null);
       }
     }
@@ -479,7 +479,7 @@ final class DelegationState {
   private List<Long> withTreeWalk(List<Long> needed) {
     long now = environment.nanos();
     Stream<Long> next =
-        walks.alsoNeeded(names, needed.get(needed.size() - 1), now).stream()
+        walks.alsoNeeded(names, needed.getLast(), now).stream()
             .filter(directory -> !use.isBusy(directory, now));
     return Stream.concat(needed.stream(), next).toList();
   }

@@ -66,7 +66,7 @@ final class Durability {
   void doubtAlone() {
     alone = false;
     renewalMayBeOld = true;
-    boolean unused = journal.reserved.giveUp(ReservedTrees.EVERYTHING);
+    var _ = journal.reserved.giveUp(ReservedTrees.EVERYTHING);
   }
 
   /** To be called when trees may have stopped being private. */

@@ -102,7 +102,7 @@ public final class JournalReplay {
         break;
       }
     }
-    Reply unused = send(service, all);
+    var _ = send(service, all);
     return true;
   }
 
@@ -128,7 +128,7 @@ public final class JournalReplay {
       RefusedJournal.atBackup(service, self.value(), backupBytes).salvage(commands);
     }
     Delegated.Builder end = Delegated.newBuilder().setNode(node.value()).setSentBy(self.value());
-    Reply unused = send(service, end.setBackups(JournalBackupHosts.newBuilder().setId(id)));
+    var _ = send(service, end.setBackups(JournalBackupHosts.newBuilder().setId(id)));
   }
 
   /** Joins single commands that follow each other. */

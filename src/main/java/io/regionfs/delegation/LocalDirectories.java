@@ -277,16 +277,14 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   private Step takeSteps(Caller caller, Function<DelegationState, Step> event) {
     while (true) {
       Step step = events.nextStep(caller, event);
-      if (step instanceof Step.Acquire acquire) {
-        acquire(acquire.request());
-      } else if (step instanceof Step.Return) {
-        giveBack(step);
-      } else if (step instanceof Step.OpenBackups open) {
-        openBackups(open.hosts());
-      } else if (step instanceof Step.AwaitRoom room) {
-        awaitRoom(room, caller);
-      } else {
-        return step;
+      switch (step) {
+        case Step.Acquire acquire -> acquire(acquire.request());
+        case Step.Return _ -> giveBack(step);
+        case Step.OpenBackups open -> openBackups(open.hosts());
+        case Step.AwaitRoom room -> awaitRoom(room, caller);
+        default -> {
+          return step;
+        }
       }
     }
   }
@@ -458,11 +456,10 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     public void returnAllowances(List<HostAllowance> allowances) {
       Caller caller = new Caller(environment.nanos(), true);
       Position all =
-          events.call(
-              state -> {
-                allowances.forEach(one -> state.journal.ledger.recalled(QuotaScope.of(one)));
-                return state.journal.position();
-              });
+          events.call(state -> {
+            allowances.forEach(one -> state.journal.ledger.recalled(QuotaScope.of(one)));
+            return state.journal.position();
+          });
       events.await(caller, state -> !state.journal.isPending(all));
       if (!allowances.isEmpty()) {
         long batch = events.call(state -> state.journal.ledger.demandIfReserved());

@@ -122,16 +122,15 @@ final class ReservedTrees {
   void describe(Delegated.Builder batch, long now) {
     long last = batch.getFirst() + batch.getCommandsCount() - 1;
     var listed = batch.getReservedBuilder();
-    trees.forEach(
-        (top, tree) -> {
-          if (batch.getIdle() || now - tree.lastUse > UNUSED_NANOS) {
-            tree.state = State.ENDING;
-          }
-          tree.listed = tree.state != State.ENDING || tree.lastCommand > last;
-          if (tree.listed) {
-            listed.addTops(top);
-          }
-        });
+    trees.forEach((top, tree) -> {
+      if (batch.getIdle() || now - tree.lastUse > UNUSED_NANOS) {
+        tree.state = State.ENDING;
+      }
+      tree.listed = tree.state != State.ENDING || tree.lastCommand > last;
+      if (tree.listed) {
+        listed.addTops(top);
+      }
+    });
   }
 
   /** The last batch is committed. */
@@ -151,12 +150,11 @@ final class ReservedTrees {
   }
 
   void checkInvariants(long committed) {
-    trees.forEach(
-        (top, tree) -> {
-          assert tree.state != State.RESERVED || tree.listed
-              : "tree " + top + " is used without the service's knowledge";
-          assert tree.state != State.WANTED || tree.lastCommand <= committed
-              : "a command relies on tree " + top + " too early";
-        });
+    trees.forEach((top, tree) -> {
+      assert tree.state != State.RESERVED || tree.listed
+          : "tree " + top + " is used without the service's knowledge";
+      assert tree.state != State.WANTED || tree.lastCommand <= committed
+          : "a command relies on tree " + top + " too early";
+    });
   }
 }

@@ -63,8 +63,6 @@ public final class Doctor {
             + Runtime.version()
             + ", "
             + System.getProperty("java.home");
-    return Runtime.version().feature() >= 17
-        ? Finding.ok("java", found)
-        : Finding.fail("java", found, "install Java 17 or newer: default-jre-headless");
+    return Finding.ok("java", found);
   }
 }

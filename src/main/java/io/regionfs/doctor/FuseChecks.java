@@ -43,10 +43,9 @@ record FuseChecks(ExaminedMachine machine) {
         .find(library)
         .or(() -> machine.libraries().find(library))
         .map(path -> Finding.ok("fuse library", path.toString()))
-        .orElseGet(
-            () ->
-                Finding.fail(
-                    "fuse library", library + " is not installed", "apt-get install libfuse2"));
+        .orElseGet(() ->
+            Finding.fail(
+                "fuse library", library + " is not installed", "apt-get install libfuse2"));
   }
 
   private Finding fusermount() {

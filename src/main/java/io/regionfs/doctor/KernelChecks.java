@@ -29,7 +29,7 @@ record KernelChecks(ExaminedMachine machine) {
       }
     }
     findings.add(new RestartCheck(machine, features).examine());
-    return findings;
+    return List.copyOf(findings);
   }
 
   private Finding release(HostFeatures features) {

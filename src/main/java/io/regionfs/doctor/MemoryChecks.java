@@ -76,13 +76,12 @@ record MemoryChecks(ExaminedMachine machine) {
     return MemoryGroup.of(machine.root(), "self").stream()
         .min(Comparator.comparingLong(MemoryGroup::limitBytes))
         .filter(group -> group.limitBytes() < SMALL_GROUP)
-        .map(
-            group ->
-                Finding.fail(
-                    "memory limit",
-                    "the job has only %s on this host, and RegionFS needs %s beside its files"
-                        .formatted(Sizes.format(group.limitBytes()), Sizes.format(SMALL_GROUP)),
-                    group.cure(machine.environment())));
+        .map(group ->
+            Finding.fail(
+                "memory limit",
+                "the job has only %s on this host, and RegionFS needs %s beside its files"
+                    .formatted(Sizes.format(group.limitBytes()), Sizes.format(SMALL_GROUP)),
+                group.cure(machine.environment())));
   }
 
   private Finding freeOfLimit() {

@@ -66,7 +66,7 @@ record RdmaChecks(ExaminedMachine machine, RdmaDevices devices, Question questio
     boolean usable = findings.stream().allMatch(f -> f.verdict() == Finding.Verdict.OK);
     all.forEach(device -> findings.add(device(device, usable, all)));
     arpReplies(all).ifPresent(findings::add);
-    return findings;
+    return List.copyOf(findings);
   }
 
   private Finding libraries() {
@@ -144,10 +144,9 @@ record RdmaChecks(ExaminedMachine machine, RdmaDevices devices, Question questio
             .filter(RdmaDevice::isActive)
             .flatMap(device -> device.interfaces().stream())
             .distinct()
-            .filter(
-                name ->
-                    devices.addresses().getOrDefault(name, List.of()).stream()
-                        .anyMatch(Inet4Address.class::isInstance))
+            .filter(name ->
+                devices.addresses().getOrDefault(name, List.of()).stream()
+                    .anyMatch(Inet4Address.class::isInstance))
             .toList();
     if (interfaces.size() < 2) {
       return Optional.empty();

@@ -117,7 +117,7 @@ final class ChangePoller implements AutoCloseable {
         watched.merge(
             pages,
             made,
-            (known, unused) -> {
+            (known, _) -> {
               known.recalled = true;
               return known;
             });
@@ -145,7 +145,7 @@ final class ChangePoller implements AutoCloseable {
       updates.run(
           pages,
           () -> {
-            long unused = update(pages, When.CHANGED);
+            var _ = update(pages, When.CHANGED);
           });
     }
     return followed;

@@ -218,7 +218,7 @@ final class CopyUps {
       TimeChange modified = bytes == original.size() ? TimeChange.at(original.mtime()) : null;
       var times =
           new AttributeChange(null, null, null, null, TimeChange.at(original.atime()), modified);
-      Attributes unused = files.setAttributes(copy, times, owner);
+      var _ = files.setAttributes(copy, times, owner);
       metadata.copyUp(original.inode(), copy);
     }
     return copy;

@@ -46,11 +46,10 @@ public final class FileWords {
       return withRegion(region -> region.useWord(call));
     }
     AtomicReference<WordCall.Result> result = new AtomicReference<>();
-    return withRegion(
-        region -> {
-          locks.write(() -> result.set(region.useWord(call)));
-          return result.get();
-        });
+    return withRegion(region -> {
+      locks.write(() -> result.set(region.useWord(call)));
+      return result.get();
+    });
   }
 
   /** As {@link Region#tryLoadWord}. */

@@ -105,12 +105,11 @@ final class HeldLocks {
     rest.set(first, last, false);
     Held own = find(holder);
     if (own != null) {
-      own.files.forEach(
-          (file, locked) -> {
-            if (!file.isClosing()) {
-              locked.all().forEach(range -> rest.clear(range.first(), range.last()));
-            }
-          });
+      own.files.forEach((file, locked) -> {
+        if (!file.isClosing()) {
+          locked.all().forEach(range -> rest.clear(range.first(), range.last()));
+        }
+      });
     }
     return rest.all();
   }
@@ -190,12 +189,11 @@ final class HeldLocks {
   synchronized void lost(long lostLeases) {
     knownLostLeases = lostLeases;
     for (Map<Holder, Held> inode : held.values()) {
-      inode.forEach(
-          (holder, own) -> {
-            if (own.lostLeases != lostLeases) {
-              lost(holder);
-            }
-          });
+      inode.forEach((holder, own) -> {
+        if (own.lostLeases != lostLeases) {
+          lost(holder);
+        }
+      });
     }
   }
 

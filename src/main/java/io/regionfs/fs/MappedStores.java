@@ -108,14 +108,13 @@ final class MappedStores implements AutoCloseable {
     if (begun != null) {
       return begun;
     }
-    var unused =
+    var _ =
         writeBackDeferred(pages)
-            .thenRun(
-                () -> {
-                  pages.endDeferral();
-                  attaching.remove(pages, written);
-                  written.complete(null);
-                });
+            .thenRun(() -> {
+              pages.endDeferral();
+              attaching.remove(pages, written);
+              written.complete(null);
+            });
     return written;
   }
 
@@ -128,23 +127,21 @@ final class MappedStores implements AutoCloseable {
 
   private CompletableFuture<Void> writeBackForOpen(InodePages pages) {
     CompletableFuture<Boolean> written = new CompletableFuture<>();
-    workers.executeUnlessClosed(
-        () -> {
-          pages.writeBack();
-          written.complete(true);
-        });
+    workers.executeUnlessClosed(() -> {
+      pages.writeBack();
+      written.complete(true);
+    });
     return environment
         .completeAfter(written, PATIENCE, false)
-        .thenAccept(
-            inTime -> {
-              if (!inTime) {
-                LOG.warn(
-                    "Another host opens inode {} without the last stores into its mappings:"
-                        + " writing them back takes more than {} s",
-                    pages.inode(),
-                    PATIENCE.toSeconds());
-              }
-            });
+        .thenAccept(inTime -> {
+          if (!inTime) {
+            LOG.warn(
+                "Another host opens inode {} without the last stores into its mappings:"
+                    + " writing them back takes more than {} s",
+                pages.inode(),
+                PATIENCE.toSeconds());
+          }
+        });
   }
 
   /** The home has answered a poll for other hosts' changes. Does not wait. */
@@ -195,7 +192,7 @@ final class MappedStores implements AutoCloseable {
       leaveToSweep(pages);
       return;
     }
-    boolean unused = pages.takeWrittenBack(); // what a lock or msync(2) has sent needs no next turn
+    var _ = pages.takeWrittenBack(); // what a lock or msync(2) has sent needs no next turn
     long start = environment.nanos();
     try {
       pages.writeBack();

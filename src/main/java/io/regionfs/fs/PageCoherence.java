@@ -44,6 +44,7 @@ final class PageCoherence implements KeptPages, AutoCloseable {
   private final SharedRuns<InodePages> updates;
   private volatile @Nullable ForgetListener kernel;
 
+  @SuppressWarnings("MustBeClosedChecker") // OutdatedPages closes the buffers
   PageCoherence(
       Environment environment,
       Metadata metadata,
@@ -147,7 +148,7 @@ final class PageCoherence implements KeptPages, AutoCloseable {
   }
 
   private void run(InodePages pages, Region region, Unlogged unlogged) {
-    long unused = update.run(pages, region, When.ALWAYS, unlogged);
+    var _ = update.run(pages, region, When.ALWAYS, unlogged);
   }
 
   private boolean tryWithRegion(InodeId inode, BiConsumer<InodePages, Region> work) {

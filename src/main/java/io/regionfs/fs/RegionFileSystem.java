@@ -375,7 +375,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
       if (moved.size() > CopyUps.MOST_BYTES) {
         throw new FsException(Errno.EXDEV, "a large file of a cache's origin cannot move", refusal);
       }
-      InodeId unused = copyUps.copy(moved.inode(), CopyUps.WHOLE);
+      var _ = copyUps.copy(moved.inode(), CopyUps.WHOLE);
     } catch (FsException e) {
       if (e.errno() != Errno.ENOENT) { // else the rename finds what has the name now
         throw e;
@@ -405,7 +405,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
         throw e;
       }
     }
-    InodeId unused = copyUps.copy(inode, OpenFlags.of(flags).truncate() ? 0 : CopyUps.WHOLE);
+    var _ = copyUps.copy(inode, OpenFlags.of(flags).truncate() ? 0 : CopyUps.WHOLE);
     throw CopyUps.replaced(inode);
   }
 
@@ -576,7 +576,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     if (pages != null) {
       keptPages.poller().onUnleased(pages);
       borrowed.onUnleased(inode);
-      var unused = stores.writeBackDeferred(pages); // the file may be getting copies
+      var _ = stores.writeBackDeferred(pages); // the file may be getting copies
     }
   }
 

@@ -90,7 +90,7 @@ final class BareDirectory implements AutoCloseable {
   void moveIntoMount() {
     sweeper.start();
     try {
-      var unused = firstSweep.await(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+      var _ = firstSweep.await(PATIENCE.toSeconds(), TimeUnit.SECONDS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -188,7 +188,7 @@ final class BareDirectory implements AutoCloseable {
       DaemonThreads.start(() -> feed(mover, paths), "fuse-beneath-names");
       List<String> said = mover.inputReader(StandardCharsets.UTF_8).lines().toList();
       if (mover.waitFor() != 0) {
-        return said.isEmpty() ? "the move was ended" : said.get(said.size() - 1);
+        return said.isEmpty() ? "the move was ended" : said.getLast();
       }
       LOG.info("Moved {} from beneath {} into it", Counts.of(paths.size(), "name"), mountPoint);
       for (String renaming : said) {

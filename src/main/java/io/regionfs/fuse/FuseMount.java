@@ -134,7 +134,7 @@ public final class FuseMount implements AutoCloseable {
       throws IOException {
     Path mountPoint = MountPoint.prepare(directory, options);
     PagesLimit.raise();
-    var unused = FuseSession.loadLibrary();
+    var _ = FuseSession.loadLibrary();
     BareDirectory beneath = StaleMounts.makeWay(mountPoint);
     FuseMount mount;
     try {

@@ -37,7 +37,7 @@ final class KernelSetting {
 
   /** As {@link #raise}, if the setting is higher. */
   static void lower(Path setting, long value) {
-    boolean unused = change(setting, value, now -> now > value);
+    boolean _ = change(setting, value, now -> now > value);
   }
 
   private static boolean change(Path setting, long value, LongPredicate isNeeded) {

@@ -67,7 +67,7 @@ public final class MountHandover {
   /** From now on this process may end at any moment. Called before the first request. */
   void expectCrashes() {
     cacheTime = CACHE_TIME;
-    long unused = service.caches().limitTo(CACHE_TIME);
+    var _ = service.caches().limitTo(CACHE_TIME);
     records.cacheTime(CACHE_TIME.plus(TWO_TICKS));
     service.notices().isolate(fd);
     service.caches().descriptors().isolate();
@@ -130,7 +130,7 @@ public final class MountHandover {
   /** This process goes on serving the mount. */
   public void goOn() {
     records.cacheTime(CACHE_TIME.plus(TWO_TICKS));
-    long unused = service.caches().limitTo(cacheTime);
+    var _ = service.caches().limitTo(cacheTime);
     service.caches().writeBacks().keepOpen(true);
     service.gate().open();
   }

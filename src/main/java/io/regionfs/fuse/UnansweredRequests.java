@@ -62,7 +62,7 @@ public final class UnansweredRequests {
       Request request = new Request(buffer);
       int flags = LibC.INSTANCE.fcntl(fd, LibC.F_GETFL, 0);
       LibC.INSTANCE.fcntl(fd, LibC.F_SETFL, flags | LibC.O_NONBLOCK);
-      int unused = resend(channel);
+      var _ = resend(channel);
       for (long length;
           (length = LibC.INSTANCE.read(fd, buffer.address(), buffer.capacity())) > 0; ) {
         request.received((int) length);

@@ -35,7 +35,7 @@ record GoneNodes(Api api, HostMount mount, InlineVolumes inline) {
     for (String host : hosts) {
       try {
         if (up.contains(host) && down.contains(host)) {
-          var unused = mount.ask(ControlCommand.HOST_FORGET, new HostMessages.Forget(host));
+          var _ = mount.ask(ControlCommand.HOST_FORGET, new HostMessages.Forget(host));
           LOG.info("Forgot the earlier host named {}", host);
         } else if (!up.contains(host) && !api.node(host).exists()) {
           forget(host, down.contains(host));
@@ -52,7 +52,7 @@ record GoneNodes(Api api, HostMount mount, InlineVolumes inline) {
   private void forget(String host, boolean listed) throws IOException {
     inline.deleteAllOf(host);
     if (listed) {
-      var unused = mount.ask(ControlCommand.HOST_FORGET, new HostMessages.Forget(host));
+      var _ = mount.ask(ControlCommand.HOST_FORGET, new HostMessages.Forget(host));
     }
     inline.forget(host);
     LOG.info("Forgot {}, which is no node of Kubernetes any more", host);

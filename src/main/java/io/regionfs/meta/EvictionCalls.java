@@ -143,7 +143,7 @@ public final class EvictionCalls {
           .skip(from)
           .limit(MOST_LOST_AT_ONCE)
           .forEach(file -> lost.addInodes(file.value()));
-      Reply unused = service.apply(Operation.newBuilder().setLostBytes(lost));
+      var _ = service.apply(Operation.newBuilder().setLostBytes(lost));
     }
   }
 

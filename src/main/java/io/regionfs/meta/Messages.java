@@ -364,13 +364,12 @@ public final class Messages {
   public static Metadata.DirectoryPage page(io.regionfs.proto.DirectoryPage message) {
     return new Metadata.DirectoryPage(
         message.getEntriesList().stream()
-            .map(
-                entry ->
-                    new Metadata.Entry(
-                        Name.of(entry.getName().toByteArray()),
-                        new InodeId(entry.getInode()),
-                        type(entry.getType()),
-                        entry.getCookie()))
+            .map(entry ->
+                new Metadata.Entry(
+                    Name.of(entry.getName().toByteArray()),
+                    new InodeId(entry.getInode()),
+                    type(entry.getType()),
+                    entry.getCookie()))
             .toList(),
         message.getLast(),
         new InodeId(message.getParent()),

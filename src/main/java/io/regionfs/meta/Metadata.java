@@ -520,7 +520,7 @@ public interface Metadata extends AutoCloseable {
   record DirectoryPage(List<Entry> entries, boolean last, InodeId parent, long nextCookie) {
     /** The cookie after which the listing goes on; 0: it does not. */
     public long goesOnAfter() {
-      return last || entries.isEmpty() ? 0 : entries.get(entries.size() - 1).cookie();
+      return last || entries.isEmpty() ? 0 : entries.getLast().cookie();
     }
   }
 

@@ -94,7 +94,7 @@ public final class VersionGate {
    * @throws FsException EOPNOTSUPP if it has to wait for a higher version
    */
   public static void require(String name, int version) {
-    boolean unused = GATE.isUnused("regionfs." + name, version);
+    var _ = GATE.isUnused("regionfs." + name, version);
   }
 
   /** The latest {@link Revision} by which a cluster of this version may apply commands. */

@@ -89,24 +89,22 @@ public final class Administrator implements RpcHandler {
   private CompletableFuture<Reply> hello(Hello hello) {
     CompletableFuture<Void> heard =
         log.leadership().leads() ? log.barrier() : CompletableFuture.completedFuture(null);
-    return heard.thenApply(
-        passed ->
-            reply(
-                group.status().toBuilder()
-                    .setKnownDisk(replica.read(namespace -> namespace.knownDisk(hello.getId())))
-                    .build()));
+    return heard.thenApply(passed ->
+        reply(
+            group.status().toBuilder()
+                .setKnownDisk(replica.read(namespace -> namespace.knownDisk(hello.getId())))
+                .build()));
   }
 
   private CompletableFuture<Reply> verify() {
     return group
         .verify()
-        .thenApply(
-            verified ->
-                reply(
-                    group.status().toBuilder()
-                        .setFingerprint(verified.fingerprint())
-                        .setFingerprintIndex(verified.index())
-                        .build()));
+        .thenApply(verified ->
+            reply(
+                group.status().toBuilder()
+                    .setFingerprint(verified.fingerprint())
+                    .setFingerprintIndex(verified.index())
+                    .build()));
   }
 
   private CompletableFuture<Reply> add(ReplicaAddress added) {

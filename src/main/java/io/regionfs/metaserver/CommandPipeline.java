@@ -112,7 +112,10 @@ final class CommandPipeline {
 
     /** Takes the outcome of the last step, and then further steps until one has to wait. */
     @Override
-    @SuppressWarnings("EnumOrdinal") // the order is what Step is for
+    @SuppressWarnings({
+      "EnumOrdinal", // the order is what Step is for
+      "ReferenceEquality" // NOW is a mark
+    })
     public void accept(@Nullable Object outcome, @Nullable Throwable failure) {
       if (failure != null) {
         release();
@@ -129,7 +132,7 @@ final class CommandPipeline {
           next = step == Step.REPLY ? null : STEPS[step.ordinal() + 1];
           CompletableFuture<?> awaited = take(step, this);
           if (awaited != NOW) {
-            var unused = awaited.whenComplete(this);
+            var _ = awaited.whenComplete(this);
             return;
           }
         }

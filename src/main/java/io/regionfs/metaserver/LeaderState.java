@@ -204,13 +204,12 @@ final class LeaderState {
     }
     return proposals
         .propose(request, request.getOperation())
-        .thenApply(
-            reply ->
-                mayEvict && reply.hasAllowance()
-                    ? reply.toBuilder()
-                        .setAllowance(reply.getAllowance().toBuilder().setOthersAhead(true))
-                        .build()
-                    : reply);
+        .thenApply(reply ->
+            mayEvict && reply.hasAllowance()
+                ? reply.toBuilder()
+                    .setAllowance(reply.getAllowance().toBuilder().setOthersAhead(true))
+                    .build()
+                : reply);
   }
 
   /** Called when a command was applied, in the same event. Nothing may be proposed here. */

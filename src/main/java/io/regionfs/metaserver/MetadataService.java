@@ -79,7 +79,7 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
     public void run() {
       unanswered.add(this);
       try {
-        var unused = router.answer(leading, request).whenComplete(this);
+        var _ = router.answer(leading, request).whenComplete(this);
       } catch (RuntimeException | LinkageError | AssertionError | VirtualMachineError e) {
         answer(this, router.failed(request, e));
       }
@@ -128,12 +128,11 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
     observe(group, registry);
     environment.checkAfterEachEvent(this::checkInvariants);
     // One event, so that changes which the log reports meanwhile follow its present state.
-    loop.run(
-        () -> {
-          replica.listen(loop, this::onApplied);
-          log.listen(now -> loop.execute(() -> onLeadership(now)));
-          onLeadership(log.leadership());
-        });
+    loop.run(() -> {
+      replica.listen(loop, this::onApplied);
+      log.listen(now -> loop.execute(() -> onLeadership(now)));
+      onLeadership(log.leadership());
+    });
   }
 
   private void observe(@Nullable ReplicaGroup group, MeterRegistry registry) {
@@ -208,11 +207,10 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
 
   @Override
   public void close() {
-    loop.run(
-        () -> {
-          closed = true;
-          endTerm();
-        });
+    loop.run(() -> {
+      closed = true;
+      endTerm();
+    });
     if (nodes != null) {
       nodes.close();
     }

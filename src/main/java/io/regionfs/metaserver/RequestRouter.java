@@ -77,13 +77,10 @@ final class RequestRouter {
     // A deposed leader may not know yet that the sender has joined.
     return now.proposals
         .barrier()
-        .thenCompose(
-            passed -> {
-              Reply certain = ReplacedProcesses.refusal(names, request);
-              return certain == null
-                  ? route(now, request)
-                  : CompletableFuture.completedFuture(certain);
-            });
+        .thenCompose(passed -> {
+          Reply certain = ReplacedProcesses.refusal(names, request);
+          return certain == null ? route(now, request) : CompletableFuture.completedFuture(certain);
+        });
   }
 
   private CompletableFuture<Reply> route(LeaderState now, Request request) {
@@ -136,11 +133,10 @@ final class RequestRouter {
           barrier
               .thenCompose(passed -> now.caches.answer(request))
               .thenApply(now.absent::withTimes)
-              .thenApply(
-                  counts ->
-                      request.getQuery().getFileCounts().getWithCaches()
-                          ? withCaches(now, counts)
-                          : counts);
+              .thenApply(counts ->
+                  request.getQuery().getFileCounts().getWithCaches()
+                      ? withCaches(now, counts)
+                      : counts);
       case CONFLICTING_LOCK ->
           barrier
               .thenCompose(passed -> now.caches.answer(request))
@@ -168,11 +164,10 @@ final class RequestRouter {
     if (request.getRelease() == 0 && command.operation().hasAddReplica()) {
       return now.upgrade
           .refusalOfUnnumbered(command.operation().getAddReplica().getId())
-          .thenCompose(
-              refusal ->
-                  refusal == null
-                      ? now.command(request, command)
-                      : CompletableFuture.completedFuture(refusal));
+          .thenCompose(refusal ->
+              refusal == null
+                  ? now.command(request, command)
+                  : CompletableFuture.completedFuture(refusal));
     }
     CompletableFuture<Reply> answer = now.command(request, command);
     return command.operation().hasOpenSession() ? withVersion(now, answer) : answer;

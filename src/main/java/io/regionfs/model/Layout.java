@@ -63,7 +63,7 @@ public record Layout(long version, long stripeBytes, List<ReplicaSet> parts) {
 
   /** Where the last component begins. */
   public long lastStart() {
-    return parts.get(parts.size() - 1).start();
+    return parts.getLast().start();
   }
 
   public boolean hasSeveralParts() {

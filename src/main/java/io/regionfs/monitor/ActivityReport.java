@@ -148,18 +148,17 @@ public final class ActivityReport implements AutoCloseable {
   private static Stream<Persisted> persisted(ClusterActivity.Host host) {
     Activity activity = Objects.requireNonNullElse(host.activity(), Activity.getDefaultInstance());
     return activity.getPersistedList().stream()
-        .map(
-            one ->
-                new Persisted(
-                    host.node().name(),
-                    one.getPath(),
-                    one.getTarget(),
-                    one.getGeneration(),
-                    one.getTimeMillis(),
-                    one.getFiles(),
-                    one.getBytes(),
-                    one.getState(),
-                    one.getFailure().isEmpty() ? null : one.getFailure()));
+        .map(one ->
+            new Persisted(
+                host.node().name(),
+                one.getPath(),
+                one.getTarget(),
+                one.getGeneration(),
+                one.getTimeMillis(),
+                one.getFiles(),
+                one.getBytes(),
+                one.getState(),
+                one.getFailure().isEmpty() ? null : one.getFailure()));
   }
 
   /** Asks the metadata service for the paths that wait for absent hosts, if there are any. */

@@ -28,15 +28,14 @@ record CacheMetrics(Supplier<ClusterHealth> health, DirectoryLabels directories)
     // Names that are not UTF-8 may look alike, and equal labels would fail the whole scrape.
     Map<Labels, CacheUse> caches = new LinkedHashMap<>();
     now.caches()
-        .forEach(
-            cache ->
-                caches.put(
-                    Labels.of(
-                        "kind",
-                        cache.kind(),
-                        "directory",
-                        cache.directory() == null ? "" : directories.of(cache.directory())),
-                    cache));
+        .forEach(cache ->
+            caches.put(
+                Labels.of(
+                    "kind",
+                    cache.kind(),
+                    "directory",
+                    cache.directory() == null ? "" : directories.of(cache.directory())),
+                cache));
     return MetricSnapshots.of(
         gauge("files", "Files in a cache of the cluster", caches, CacheUse::files),
         gauge("bytes", "Memory that a cache uses", caches, CacheUse::bytes),
@@ -73,17 +72,13 @@ record CacheMetrics(Supplier<ClusterHealth> health, DirectoryLabels directories)
       String name, String help, Map<Labels, CacheUse> caches, Count count) {
     CounterSnapshot.Builder counter =
         CounterSnapshot.builder().name("regionfs_cache_" + name).help(help);
-    caches.forEach(
-        (labels, cache) -> {
-          Long value = count.of(cache);
-          if (value != null) {
-            counter.dataPoint(
-                CounterDataPointSnapshot.builder()
-                    .labels(labels)
-                    .value(value.doubleValue())
-                    .build());
-          }
-        });
+    caches.forEach((labels, cache) -> {
+      Long value = count.of(cache);
+      if (value != null) {
+        counter.dataPoint(
+            CounterDataPointSnapshot.builder().labels(labels).value(value.doubleValue()).build());
+      }
+    });
     return counter.build();
   }
 

@@ -56,10 +56,8 @@ record CacheReport(KnownPeers peers) {
   private static CacheUse origin(ListedCache cache, List<Activity> answers) {
     List<CacheCounts> hosts =
         answers.stream()
-            .map(
-                host ->
-                    host.getOriginsOrDefault(
-                        cache.getDirectory(), CacheCounts.getDefaultInstance()))
+            .map(host ->
+                host.getOriginsOrDefault(cache.getDirectory(), CacheCounts.getDefaultInstance()))
             .toList();
     long misses = sum(hosts, CacheCounts::getMisses);
     long onDisk = sum(hosts, CacheCounts::getDiskBytes);

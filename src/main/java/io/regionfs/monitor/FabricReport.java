@@ -55,13 +55,12 @@ public record FabricReport(
   private List<NodeStatus.Lanes> lanes() {
     return fabric instanceof LanedFabric laned
         ? laned.traffic().now().stream()
-            .map(
-                use ->
-                    new NodeStatus.Lanes(
-                        use.peer(),
-                        use.lanes(),
-                        use.bytes(),
-                        use.trouble().isEmpty() ? null : use.trouble()))
+            .map(use ->
+                new NodeStatus.Lanes(
+                    use.peer(),
+                    use.lanes(),
+                    use.bytes(),
+                    use.trouble().isEmpty() ? null : use.trouble()))
             .toList()
         : List.of();
   }

@@ -83,9 +83,8 @@ record HotFiles(ClusterActivity cluster, KnownPeers peers) {
     }
     List<ClusterNode> holders =
         hosts.stream()
-            .filter(
-                host ->
-                    host.activity() != null && host.activity().getCachedReplicas().getFiles() > 0)
+            .filter(host ->
+                host.activity() != null && host.activity().getCachedReplicas().getFiles() > 0)
             .map(ClusterActivity.Host::node)
             .toList();
     for (ClusterActivity.Host host :
@@ -93,11 +92,8 @@ record HotFiles(ClusterActivity cluster, KnownPeers peers) {
       if (host.activity() != null) {
         host.activity()
             .getCachedList()
-            .forEach(
-                inode ->
-                    cached
-                        .computeIfAbsent(inode, key -> new ArrayList<>())
-                        .add(host.node().name()));
+            .forEach(inode ->
+                cached.computeIfAbsent(inode, key -> new ArrayList<>()).add(host.node().name()));
       }
     }
     return cached;

@@ -81,14 +81,13 @@ public final class NodeMetrics {
         "1 if 'regionfs status' shows trouble",
         health,
         h -> h.get().troubles().isEmpty() ? 0 : 1);
-    ClusterHealth.COUNTED.forEach(
-        (state, kind) ->
-            gauge(
-                "hurt.files",
-                "Files of the cluster that lack a copy, wait for a host, or are lost",
-                health,
-                h -> total(h.get().files(), kind),
-                Tags.of("state", state)));
+    ClusterHealth.COUNTED.forEach((state, kind) ->
+        gauge(
+            "hurt.files",
+            "Files of the cluster that lack a copy, wait for a host, or are lost",
+            health,
+            h -> total(h.get().files(), kind),
+            Tags.of("state", state)));
     if (registry instanceof PrometheusMeterRegistry prometheus) {
       prometheus.getPrometheusRegistry().register(new CacheMetrics(health::get, labels));
       prometheus.getPrometheusRegistry().register(new PersistMetrics(health::get, labels));
@@ -168,24 +167,19 @@ public final class NodeMetrics {
             .help("Requests of programs by kind, from arrival to answer");
     requests
         .byKind()
-        .forEach(
-            (kind, latencies) ->
-                histogram.dataPoint(
-                    HistogramDataPointSnapshot.builder()
-                        .labels(Labels.of("kind", kind))
-                        .classicHistogramBuckets(
-                            ClassicHistogramBuckets.of(BOUNDS, latencies.counts()))
-                        .sum(latencies.seconds())
-                        .build()));
+        .forEach((kind, latencies) ->
+            histogram.dataPoint(
+                HistogramDataPointSnapshot.builder()
+                    .labels(Labels.of("kind", kind))
+                    .classicHistogramBuckets(ClassicHistogramBuckets.of(BOUNDS, latencies.counts()))
+                    .sum(latencies.seconds())
+                    .build()));
     return histogram.build();
   }
 
   public void observeDataCalls(LongSupplier count) {
     counter(
-        "data.calls",
-        "Calls about files that this host stores",
-        registry,
-        unused -> count.getAsLong());
+        "data.calls", "Calls about files that this host stores", registry, _ -> count.getAsLong());
   }
 
   public void observe(LentMemory lent, RemoteTraffic remote, ByteCounts cached) {

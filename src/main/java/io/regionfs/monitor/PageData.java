@@ -54,7 +54,7 @@ public final class PageData implements WebPage.Source, AutoCloseable {
             FRESH,
             System::nanoTime,
             task -> DaemonThreads.execute(task, "page-ask"));
-    Future<?> unused =
+    Future<?> _ =
         thread.scheduleWithFixedDelay(this::collect, 0, PERIOD.toSeconds(), TimeUnit.SECONDS);
   }
 

@@ -44,13 +44,12 @@ record PersistMetrics(Supplier<ClusterHealth> health, DirectoryLabels directorie
   private static GaugeSnapshot gauge(String name, String help, Map<String, Double> values) {
     GaugeSnapshot.Builder gauge =
         GaugeSnapshot.builder().name("regionfs_persist_" + name).help(help);
-    values.forEach(
-        (directory, value) ->
-            gauge.dataPoint(
-                GaugeDataPointSnapshot.builder()
-                    .labels(Labels.of("directory", directory))
-                    .value(value)
-                    .build()));
+    values.forEach((directory, value) ->
+        gauge.dataPoint(
+            GaugeDataPointSnapshot.builder()
+                .labels(Labels.of("directory", directory))
+                .value(value)
+                .build()));
     return gauge.build();
   }
 }

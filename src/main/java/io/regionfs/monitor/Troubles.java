@@ -108,17 +108,16 @@ public record Troubles(Deployment deployment) {
           Objects.requireNonNullElse(host.activity(), Activity.getDefaultInstance());
       activity
           .getOriginsMap()
-          .forEach(
-              (cache, counts) -> {
-                if (!counts.getUnreachable().isEmpty() && named.add(cache)) {
-                  found.add(
-                      Trouble.of(
-                          host.node().name(),
-                          "the origin " + counts.getUnreachable(),
-                          Remedy.of(
-                              "check its server and the way there; files in memory and other caches stay readable")));
-                }
-              });
+          .forEach((cache, counts) -> {
+            if (!counts.getUnreachable().isEmpty() && named.add(cache)) {
+              found.add(
+                  Trouble.of(
+                      host.node().name(),
+                      "the origin " + counts.getUnreachable(),
+                      Remedy.of(
+                          "check its server and the way there; files in memory and other caches stay readable")));
+            }
+          });
     }
   }
 

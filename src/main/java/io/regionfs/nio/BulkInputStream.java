@@ -31,7 +31,7 @@ final class BulkInputStream extends FilterInputStream {
       return super.readNBytes(length);
     }
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    long unused = copy(out, length);
+    var _ = copy(out, length);
     return out.toByteArray();
   }
 

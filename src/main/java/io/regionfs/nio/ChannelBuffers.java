@@ -37,7 +37,7 @@ final class ChannelBuffers implements AutoCloseable {
   }
 
   private static int place(AtomicReferenceArray<?> shelf) {
-    return (int) (Thread.currentThread().getId() % shelf.length());
+    return (int) (Thread.currentThread().threadId() % shelf.length());
   }
 
   /**

@@ -78,7 +78,7 @@ final class ChannelLocks {
     } finally {
       synchronized (this) {
         if (!waiting.remove(thread)) {
-          boolean unused = Thread.interrupted(); // by endWaits
+          var _ = Thread.interrupted(); // by endWaits
         }
       }
     }

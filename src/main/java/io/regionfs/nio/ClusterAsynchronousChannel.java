@@ -38,17 +38,16 @@ final class ClusterAsynchronousChannel extends AsynchronousFileChannel {
       handler.failed(new ClosedChannelException(), attachment);
       return;
     }
-    executor.execute(
-        () -> {
-          T result;
-          try {
-            result = operation.call();
-          } catch (Throwable e) { // also an Error: the program waits for its handler
-            handler.failed(e, attachment);
-            return;
-          }
-          handler.completed(result, attachment);
-        });
+    executor.execute(() -> {
+      T result;
+      try {
+        result = operation.call();
+      } catch (Throwable e) { // also an Error: the program waits for its handler
+        handler.failed(e, attachment);
+        return;
+      }
+      handler.completed(result, attachment);
+    });
   }
 
   @Override

@@ -82,7 +82,7 @@ final class ClusterDirectoryStream implements DirectoryStream<Path> {
   @GuardedBy("this")
   private void fetch() throws IOException {
     long from = cookie;
-    ClusterPath unused =
+    ClusterPath _ =
         path.getFileSystem()
             .requests()
             .ask(

@@ -297,7 +297,7 @@ final class ClusterFileChannel extends FileChannel {
 
   /** Makes a change that can be repeated after an interrupt. */
   private void change(Runnable change) throws IOException {
-    ClusterPath unused =
+    ClusterPath _ =
         fileSystem
             .requests()
             .ask(
@@ -367,10 +367,10 @@ final class ClusterFileChannel extends FileChannel {
       throw new IllegalArgumentException("Size exceeds Integer.MAX_VALUE");
     }
     requireReadable();
-    if (mapMode != MapMode.READ_ONLY) {
+    if (!mapMode.equals(MapMode.READ_ONLY)) {
       requireWritable();
     }
-    if (mapMode != MapMode.READ_ONLY && mapMode != MapMode.PRIVATE) {
+    if (!mapMode.equals(MapMode.READ_ONLY) && !mapMode.equals(MapMode.PRIVATE)) {
       throw new UnsupportedOperationException(
           "stores into a mapping of mode "
               + mapMode

@@ -60,6 +60,7 @@ public final class ClusterFileSystemProvider extends FileSystemProvider {
   }
 
   /** For {@link java.util.ServiceLoader}. */
+  @SuppressWarnings("MustBeClosedChecker") // a file system closes its cluster
   public ClusterFileSystemProvider() {
     this(JoinedCluster::join);
   }

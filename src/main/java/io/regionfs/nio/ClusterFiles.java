@@ -184,7 +184,7 @@ final class ClusterFiles {
   }
 
   private void rename(Place source, Place target, int flags) {
-    Attributes unused = source.existing();
+    var _ = source.existing();
     fileSystem.rename(
         source.directory().inode(),
         source.requireName(),

@@ -117,7 +117,7 @@ final class ClusterWatchKey implements WatchKey {
       return;
     }
     Path context = ClusterPath.ofName(directory.getFileSystem(), name.bytes());
-    Event latest = events.isEmpty() ? null : events.get(events.size() - 1);
+    Event latest = events.isEmpty() ? null : events.getLast();
     if (latest != null && latest.type.equals(kind) && context.equals(latest.context)) {
       events.set(events.size() - 1, new Event(kind, context, latest.count + 1));
     } else {

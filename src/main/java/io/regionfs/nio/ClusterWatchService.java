@@ -79,11 +79,11 @@ final class ClusterWatchService implements WatchService {
   ClusterWatchKey register(ClusterPath path, WatchEvent.Kind<?>... events) throws IOException {
     Set<WatchEvent.Kind<?>> kinds = new HashSet<>();
     for (WatchEvent.Kind<?> kind : events) {
-      if (kind == StandardWatchEventKinds.ENTRY_CREATE
-          || kind == StandardWatchEventKinds.ENTRY_DELETE
-          || kind == StandardWatchEventKinds.ENTRY_MODIFY) {
+      if (kind.equals(StandardWatchEventKinds.ENTRY_CREATE)
+          || kind.equals(StandardWatchEventKinds.ENTRY_DELETE)
+          || kind.equals(StandardWatchEventKinds.ENTRY_MODIFY)) {
         kinds.add(kind);
-      } else if (Objects.requireNonNull(kind) != StandardWatchEventKinds.OVERFLOW) {
+      } else if (!kind.equals(StandardWatchEventKinds.OVERFLOW)) {
         throw new UnsupportedOperationException(kind.name());
       }
     }
@@ -125,7 +125,7 @@ final class ClusterWatchService implements WatchService {
   private void watch() {
     try {
       while (!closed) {
-        boolean unused = changed.tryAcquire(PAUSE_MILLIS, TimeUnit.MILLISECONDS);
+        var _ = changed.tryAcquire(PAUSE_MILLIS, TimeUnit.MILLISECONDS);
         changed.drainPermits();
         long start = System.nanoTime();
         long names = 0;

@@ -62,21 +62,19 @@ record DirectorySnapshot(Map<Name, Entry> entries) {
 
   /** As on Linux, a name that another file was moved to is a new one. */
   void compare(DirectorySnapshot earlier, Changes changes) {
-    earlier.entries.forEach(
-        (name, before) -> {
-          Entry now = entries.get(name);
-          if (now == null) {
-            changes.changed(StandardWatchEventKinds.ENTRY_DELETE, name);
-          }
-        });
-    entries.forEach(
-        (name, now) -> {
-          Entry before = earlier.entries.get(name);
-          if (before == null || !before.inode.equals(now.inode)) {
-            changes.changed(StandardWatchEventKinds.ENTRY_CREATE, name);
-          } else if (!before.equals(now)) {
-            changes.changed(StandardWatchEventKinds.ENTRY_MODIFY, name);
-          }
-        });
+    earlier.entries.forEach((name, before) -> {
+      Entry now = entries.get(name);
+      if (now == null) {
+        changes.changed(StandardWatchEventKinds.ENTRY_DELETE, name);
+      }
+    });
+    entries.forEach((name, now) -> {
+      Entry before = earlier.entries.get(name);
+      if (before == null || !before.inode.equals(now.inode)) {
+        changes.changed(StandardWatchEventKinds.ENTRY_CREATE, name);
+      } else if (!before.equals(now)) {
+        changes.changed(StandardWatchEventKinds.ENTRY_MODIFY, name);
+      }
+    });
   }
 }

@@ -16,7 +16,6 @@ import java.nio.file.FileSystemException;
 import java.nio.file.LinkOption;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -29,15 +28,12 @@ record FileCopy(ClusterPath source, ClusterPath target) {
     boolean copyAttributes = false;
     boolean follow = true;
     for (CopyOption option : options) {
-      if (option == StandardCopyOption.REPLACE_EXISTING) {
-        replace = true;
-      } else if (option == StandardCopyOption.COPY_ATTRIBUTES) {
-        copyAttributes = true;
-      } else if (option == LinkOption.NOFOLLOW_LINKS) {
-        follow = false;
-      } else {
-        throw new UnsupportedOperationException(
-            "copy option " + Objects.requireNonNull(option) + " not supported");
+      switch (option) {
+        case StandardCopyOption.REPLACE_EXISTING -> replace = true;
+        case StandardCopyOption.COPY_ATTRIBUTES -> copyAttributes = true;
+        case LinkOption.NOFOLLOW_LINKS -> follow = false;
+        default ->
+            throw new UnsupportedOperationException("copy option " + option + " not supported");
       }
     }
     copy(replace, copyAttributes, follow);

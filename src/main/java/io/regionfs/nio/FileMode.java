@@ -52,13 +52,14 @@ final class FileMode {
   static int ofNew(int usual, FileAttribute<?>... attributes) {
     int mode = usual;
     for (FileAttribute<?> attribute : attributes) {
-      switch (attribute.name()) {
-        case "posix:permissions" -> mode = of((Set<?>) attribute.value());
-        case "unix:mode" -> mode = (Integer) attribute.value();
-        default ->
-            throw new UnsupportedOperationException(
-                "'" + attribute.name() + "' not supported as initial attribute");
-      }
+      mode =
+          switch (attribute.name()) {
+            case "posix:permissions" -> of((Set<?>) attribute.value());
+            case "unix:mode" -> (Integer) attribute.value();
+            default ->
+                throw new UnsupportedOperationException(
+                    "'" + attribute.name() + "' not supported as initial attribute");
+          };
     }
     return mode;
   }

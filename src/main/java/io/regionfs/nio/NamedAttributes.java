@@ -124,7 +124,7 @@ final class NamedAttributes {
     if (asked.view.equals("user")) {
       ByteBuffer bytes =
           value instanceof byte[] array ? ByteBuffer.wrap(array) : (ByteBuffer) value;
-      int unused = new UserAttributesView(path, follow).write(asked.names, bytes);
+      var _ = new UserAttributesView(path, follow).write(asked.names, bytes);
       return;
     }
     InodeView view = new InodeView(asked.view, path, follow);

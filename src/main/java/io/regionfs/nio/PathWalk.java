@@ -87,7 +87,7 @@ final class PathWalk {
   List<byte[]> realNames(ClusterPath path, boolean follow) {
     Steps steps = new Steps(path.names());
     Place place = steps.walk(follow);
-    Attributes unused = place.existing();
+    var _ = place.existing();
     List<byte[]> names = new ArrayList<>(steps.names);
     if (place.name() != null) {
       names.add(place.name().bytes());
@@ -112,7 +112,7 @@ final class PathWalk {
     }
 
     private Attributes here() {
-      return directories.get(directories.size() - 1);
+      return directories.getLast();
     }
 
     Place walk(boolean follow) {
@@ -162,8 +162,8 @@ final class PathWalk {
 
     private void leave() {
       if (!names.isEmpty()) {
-        directories.remove(directories.size() - 1);
-        names.remove(names.size() - 1);
+        directories.removeLast();
+        names.removeLast();
       }
     }
 

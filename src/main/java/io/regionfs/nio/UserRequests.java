@@ -103,7 +103,7 @@ record UserRequests(
   }
 
   void doAt(ClusterPath path, boolean follow, Consumer<Place> use) {
-    Object unused =
+    Object _ =
         at(
             path,
             follow,

@@ -74,7 +74,7 @@ final class BucketDownloads implements AutoCloseable {
     }
     sweeping = !parked.isEmpty();
     if (sweeping) {
-      var unused = environment.schedule(ABANDONED.dividedBy(3), this::sweep);
+      var _ = environment.schedule(ABANDONED.dividedBy(3), this::sweep);
     }
   }
 

@@ -147,7 +147,7 @@ final class BucketListing implements OriginTree {
     if (!key.isEmpty() && !Arrays.stream(path.split("/", -1)).allMatch(BucketListing::isName)) {
       progress.leftOut(shown(key), "a part of its key is empty, '.', '..', too long, or has a NUL");
     } else if (isDirectory) {
-      var unused = makeDirectory(path, version, progress);
+      var _ = makeDirectory(path, version, progress);
       if (object.size() > 0) {
         progress.leftOut(shown(key), "its key ends with a slash, so it is shown as a directory");
       }

@@ -122,7 +122,7 @@ public final class BucketLogins implements OriginService.Buckets, AutoCloseable 
       return known.getSession();
     }
     if (!same) {
-      var unused =
+      var _ =
           probe(
               BucketAddress.parse(cache.getOrigin()),
               BucketOrigin.endpointOf(cache.getBucket()),
@@ -141,7 +141,7 @@ public final class BucketLogins implements OriginService.Buckets, AutoCloseable 
             .addAllProxies(keys.proxies())
             .build());
     try {
-      boolean unused = environment.await(held.spread(), SPREADING);
+      var _ = environment.await(held.spread(), SPREADING);
     } catch (InterruptedException e) {
       throw new FsException(Errno.EINTR, "the node is being unmounted", e);
     }
@@ -240,7 +240,7 @@ public final class BucketLogins implements OriginService.Buckets, AutoCloseable 
     }
 
     void scheduleRound() {
-      var unused =
+      var _ =
           threads.schedule(
               Duration.ofMillis(environment.random().nextLong(ROUND_MILLIS / 2, ROUND_MILLIS)),
               this::round);
@@ -254,7 +254,7 @@ public final class BucketLogins implements OriginService.Buckets, AutoCloseable 
           return;
         }
         if (!sent.getAndSet(false)) {
-          var unused = spread().whenComplete((done, failure) -> scheduleRound());
+          var _ = spread().whenComplete((done, failure) -> scheduleRound());
           return;
         }
       } catch (FsException | RejectedExecutionException e) {

@@ -103,7 +103,7 @@ final class BucketOrigin implements Origin, AutoCloseable {
 
   /** A host without keys does not load the SDK. */
   private ReadableBucket clientWith(Patience patience) throws BucketException {
-    var unused = requireKeys();
+    var _ = requireKeys();
     return client().withPatience(patience);
   }
 
@@ -193,19 +193,18 @@ final class BucketOrigin implements Origin, AutoCloseable {
   /** Finds out whether the outage is over, so that no program has to wait for that. */
   private void probeSoon(String key) {
     if (probing.compareAndSet(false, true)) {
-      probes.executeUnlessClosed(
-          () -> {
-            try (ReadableBucket.Reader first = clientWith(Patience.PROBE).reader(key, null, 0, 1)) {
-              first.begin(ReadTarget.of(ByteBuffer.allocate(1)));
-              if (first.await(LONGEST_PROBE) != null) {
-                onAnswer();
-              }
-            } catch (IOException e) {
-              onFailure(e);
-            } finally {
-              probing.set(false);
-            }
-          });
+      probes.executeUnlessClosed(() -> {
+        try (ReadableBucket.Reader first = clientWith(Patience.PROBE).reader(key, null, 0, 1)) {
+          first.begin(ReadTarget.of(ByteBuffer.allocate(1)));
+          if (first.await(LONGEST_PROBE) != null) {
+            onAnswer();
+          }
+        } catch (IOException e) {
+          onFailure(e);
+        } finally {
+          probing.set(false);
+        }
+      });
     }
   }
 

@@ -109,11 +109,11 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
 
   /** Makes a cache of the top directory, which must be empty. */
   void begin(CacheRecord record) {
-    var unused = metadata.changeCache(change(top).setRecord(record).setBegin(true));
+    var _ = metadata.changeCache(change(top).setRecord(record).setBegin(true));
   }
 
   void update(CacheRecord record) {
-    var unused = metadata.changeCache(change(top).setRecord(record));
+    var _ = metadata.changeCache(change(top).setRecord(record));
   }
 
   public boolean isEmpty() {
@@ -122,7 +122,7 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
 
   /** EOPNOTSUPP if the service or a host would ignore them. */
   public void addOptions(CacheOptions options) {
-    var unused = metadata.changeCache(change(top).setOptions(options));
+    var _ = metadata.changeCache(change(top).setOptions(options));
     if (!record().hasOptions()) {
       throw new FsException(
           Errno.EOPNOTSUPP,
@@ -159,7 +159,7 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
 
   /** ENOSPC, with the heap that would do, unless the service has room for so many bytes. */
   void checkRoom(long bytes) {
-    var unused = metadata.changeCache(change(top).setNeedsHeap(bytes));
+    var _ = metadata.changeCache(change(top).setNeedsHeap(bytes));
   }
 
   /** Returns the subdirectories among the entries, by name. */
@@ -303,7 +303,7 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
         }
         removals.add(removal(text(entry.getName()), inode));
       }
-      var unused = change(directory, removals);
+      var _ = change(directory, removals);
       if (!removals.isEmpty() && !goOn.test(removals.size() - staying)) {
         return Emptied.STOPPED;
       }
@@ -328,7 +328,7 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
     if (empty(top, record().getOptions().getWritable(), inTime) == Emptied.STOPPED) {
       return false;
     }
-    var unused = metadata.changeCache(change(top).setEnd(true));
+    var _ = metadata.changeCache(change(top).setEnd(true));
     return true;
   }
 }

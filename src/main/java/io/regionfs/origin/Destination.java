@@ -46,7 +46,7 @@ final class Destination implements ReadSink, AutoCloseable {
   }
 
   synchronized void acceptStaged(int length) {
-    boolean unused = claim(length);
+    var _ = claim(length);
   }
 
   /** Returns false if the staged bytes are gone. */

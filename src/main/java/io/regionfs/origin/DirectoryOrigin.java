@@ -117,7 +117,7 @@ final class DirectoryOrigin implements Origin {
       }
       Fingerprints.Print print = read.print();
       if (print != null) {
-        var unused = prints.remember(file.inode(), print);
+        var _ = prints.remember(file.inode(), print);
       }
       read.passTo(sink);
       return true;
@@ -132,7 +132,7 @@ final class DirectoryOrigin implements Origin {
   private ChangedFile changed(OriginDirectory origin, int open, Origin.File file)
       throws IOException {
     if (filesystems.isFuse(FilesAt.stat(open, ""))) { // its page cache may have the old ends
-      boolean unused = RangeRead.setDirect(open, true);
+      var _ = RangeRead.setDirect(open, true);
     }
     return new ChangedFile(open, origin.absolute(file.path()), file, origin.identities(), prints);
   }

@@ -83,7 +83,7 @@ final class DirectoryRights {
   }
 
   void follow(InodeId directory, Found found) {
-    var unused = tree.change(directory, List.of(found.entry("", FileType.DIRECTORY).build()));
+    var _ = tree.change(directory, List.of(found.entry("", FileType.DIRECTORY).build()));
   }
 
   private Rights within(Rights rights, Rights limit) {

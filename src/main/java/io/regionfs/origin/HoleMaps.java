@@ -71,10 +71,10 @@ final class HoleMaps {
     if (stat.allocatedBytes() > data + data / 8 + OVERHEAD_BYTES) {
       return false;
     }
-    if (holes.isEmpty() || holes.get(holes.size() - 1).end < stat.size()) {
+    if (holes.isEmpty() || holes.getLast().end < stat.size()) {
       return true;
     }
-    Hole last = holes.get(holes.size() - 1);
+    Hole last = holes.getLast();
     int bytes = (int) Math.min(Block.BYTES, last.length());
     return hasZeros(file, last.start, bytes) && hasZeros(file, last.end - bytes, bytes);
   }

@@ -162,7 +162,7 @@ final class LinkTargets {
         return false; // it may not be searched
       }
       if (!at.isEmpty()) {
-        at.remove(at.size() - 1);
+        at.removeLast();
       }
       return skip();
     }
@@ -179,7 +179,7 @@ final class LinkTargets {
       if (++links > MOST_LINKS) {
         return false;
       }
-      at.remove(at.size() - 1);
+      at.removeLast();
       follow(step.target);
       return true;
     }

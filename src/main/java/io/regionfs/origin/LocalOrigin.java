@@ -103,17 +103,16 @@ final class LocalOrigin implements AutoCloseable {
   /** The read must not wait for this, because the commit waits for the reader's kernel. */
   private void takeOverSoon(CacheRecord cache, InodeId file, String path) {
     if (takenOver.add(file)) {
-      calls.execute(
-          () -> {
-            try {
-              newImport(cache).takeOver(file, path);
-            } catch (IOException | FsException e) {
-              LOG.debug("The new version of inode {} was not taken over: {}", file, e.toString());
-            } finally {
-              takenOver.remove(file);
-              origins.apply(cache).onTakenOver(cache, path);
-            }
-          });
+      calls.execute(() -> {
+        try {
+          newImport(cache).takeOver(file, path);
+        } catch (IOException | FsException e) {
+          LOG.debug("The new version of inode {} was not taken over: {}", file, e.toString());
+        } finally {
+          takenOver.remove(file);
+          origins.apply(cache).onTakenOver(cache, path);
+        }
+      });
     }
   }
 

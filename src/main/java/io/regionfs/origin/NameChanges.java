@@ -127,7 +127,7 @@ record NameChanges(
   /** The directory refuses programs before it loses its files, so none finds a part of them. */
   void close(InodeId directory, Found closed) {
     directories.follow(directory, closed);
-    var unused = tree.empty(directory, writable, progress::removed);
+    var _ = tree.empty(directory, writable, progress::removed);
   }
 
   private void reportIfHidden(String path, @Nullable Found atOrigin, String why) {

@@ -223,7 +223,7 @@ public final class OriginClient implements Origins, AutoCloseable {
 
   @Override
   public void prepare(InodeId file, Duration waited) {
-    var unused = prepare(file, OriginRead.newBuilder(), waited);
+    var _ = prepare(file, OriginRead.newBuilder(), waited);
   }
 
   @Override
@@ -233,7 +233,7 @@ public final class OriginClient implements Origins, AutoCloseable {
     long scratch = Memory.allocate(Long.BYTES);
     try (Destination destination = new Destination(scratch)) {
       Memory.putLong(scratch, 0);
-      int unused = readSome(file.inode(), ask.build(), destination, leftAfter(waited));
+      var _ = readSome(file.inode(), ask.build(), destination, leftAfter(waited));
       return Memory.getLong(scratch);
     } finally {
       Memory.free(scratch);
@@ -269,7 +269,7 @@ public final class OriginClient implements Origins, AutoCloseable {
       if (isBucket(cacheOf(file))) {
         return false;
       }
-      var unused = prepare(file, OriginRead.newBuilder().setTolerant(true), Duration.ZERO);
+      var _ = prepare(file, OriginRead.newBuilder().setTolerant(true), Duration.ZERO);
       return true;
     } catch (FsException e) {
       if (e.errno() != Errno.ESTALE) {
@@ -295,7 +295,7 @@ public final class OriginClient implements Origins, AutoCloseable {
       InodeId file, OriginRead range, Destination destination, @Nullable Duration limit) {
     InodeId top = cacheOf(file);
     Read read = new Read(top, file, range, destination);
-    var unused = whileCached(file, () -> askAny(top, file, read, limit));
+    var _ = whileCached(file, () -> askAny(top, file, read, limit));
     return destination.bytes();
   }
 
@@ -496,7 +496,7 @@ public final class OriginClient implements Origins, AutoCloseable {
 
   private Reply await(CompletableFuture<Reply> reply, Duration deadline) {
     try {
-      boolean unused = environment.await(reply, deadline);
+      var _ = environment.await(reply, deadline);
       return reply.exceptionally(failure -> NO_ANSWER).getNow(NO_ANSWER);
     } catch (InterruptedException e) {
       throw interrupted(e);

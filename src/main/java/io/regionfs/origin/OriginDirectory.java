@@ -183,7 +183,7 @@ final class OriginDirectory implements OriginTree {
 
   @Override
   public LinkTargets.@Nullable Step look(List<String> path) throws IOException {
-    String name = path.get(path.size() - 1);
+    String name = path.getLast();
     try {
       return in(
           path.subList(0, path.size() - 1),

@@ -90,13 +90,12 @@ final class OriginScan {
       throws IOException {
     List<String> admitted = names.stream().filter(name -> admitOrReport(directory, name)).toList();
     find(directory, admitted, any -> true, new ArrayList<>())
-        .forEach(
-            (name, found) -> {
-              if (!Objects.equals(hidden.get(name), Version.of(found.stat()).ctime())
-                  && !isFetched(present.get(name), found.stat())) {
-                progress.hiddenChange(origin.shown(OriginDirectory.join(directory, name)));
-              }
-            });
+        .forEach((name, found) -> {
+          if (!Objects.equals(hidden.get(name), Version.of(found.stat()).ctime())
+              && !isFetched(present.get(name), found.stat())) {
+            progress.hiddenChange(origin.shown(OriginDirectory.join(directory, name)));
+          }
+        });
   }
 
   /** Whether the user has copied the origin's present version into the cache, with its time. */

@@ -348,9 +348,8 @@ public final class OriginService implements RpcHandler, AutoCloseable {
     return environment
         .completeAfter(origin.check(cache), PROBE, ifLate)
         .exceptionally(OriginService::refusal)
-        .thenApply(
-            probe ->
-                Reply.newBuilder().setCacheCounts(own.setUnreachable(probe.getDetail())).build());
+        .thenApply(probe ->
+            Reply.newBuilder().setCacheCounts(own.setUnreachable(probe.getDetail())).build());
   }
 
   /** The threads of a cache end when they are idle, so a removed cache leaves next to nothing. */

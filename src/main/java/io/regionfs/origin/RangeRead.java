@@ -139,7 +139,7 @@ final class RangeRead implements AutoCloseable {
   /** They may be older than the attributes. FUSE needs no alignment. */
   private void bypassFusePages(int file, FileStat stat) {
     if (identities.filesystems().isFuse(stat)) {
-      boolean unused = setDirect(file, true);
+      var _ = setDirect(file, true);
     }
   }
 
@@ -233,7 +233,7 @@ final class RangeRead implements AutoCloseable {
     }
     long got = LibC.INSTANCE.pread(file, buffer, wholeBlocks(length), offset);
     if (got < length) {
-      boolean unused = setDirect(file, false);
+      var _ = setDirect(file, false);
     }
     return Math.max(0, got);
   }

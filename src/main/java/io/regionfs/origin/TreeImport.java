@@ -118,16 +118,15 @@ final class TreeImport {
 
   private void later(String path, Step step) {
     steps.incrementAndGet();
-    threads.execute(
-        () -> {
-          try {
-            attempt(path, step);
-          } finally {
-            if (steps.decrementAndGet() == 0) {
-              walked.complete(null);
-            }
-          }
-        });
+    threads.execute(() -> {
+      try {
+        attempt(path, step);
+      } finally {
+        if (steps.decrementAndGet() == 0) {
+          walked.complete(null);
+        }
+      }
+    });
   }
 
   private void attempt(String path, Step step) {
@@ -220,11 +219,10 @@ final class TreeImport {
   private void commit(Batch batch) throws IOException {
     changes
         .commit(batch)
-        .forEach(
-            (name, inode) -> {
-              String child = OriginDirectory.join(batch.path(), name);
-              later(child, () -> importDirectory(inode, child));
-            });
+        .forEach((name, inode) -> {
+          String child = OriginDirectory.join(batch.path(), name);
+          later(child, () -> importDirectory(inode, child));
+        });
   }
 
   /**

@@ -88,7 +88,7 @@ public final class Claim implements AutoCloseable {
   /** Objects to all newcomers until this is closed. */
   public void hold() {
     long millis = patience.toMillis() / 6;
-    var unused = timer.scheduleWithFixedDelay(this::answer, millis, millis, TimeUnit.MILLISECONDS);
+    var _ = timer.scheduleWithFixedDelay(this::answer, millis, millis, TimeUnit.MILLISECONDS);
   }
 
   private void answer() {

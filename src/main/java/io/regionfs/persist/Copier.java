@@ -111,11 +111,10 @@ public final class Copier implements AutoCloseable {
   @Override
   public void close() {
     mailbox.remove(Mailbox.presenceOf(host));
-    orders.forEach(
-        (order, task) -> {
-          task.cancelled = true;
-          mailbox.withdraw(order);
-        });
+    orders.forEach((order, task) -> {
+      task.cancelled = true;
+      mailbox.withdraw(order);
+    });
     mailbox.remove("");
     workers.close();
   }

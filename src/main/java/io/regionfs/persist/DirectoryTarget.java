@@ -108,7 +108,7 @@ public final class DirectoryTarget implements Target {
       revalidate(parent);
     }
     try {
-      var unused = FilesAt.stat(FilesAt.AT_FDCWD, NativeText.of(directory) + "/.", true);
+      var _ = FilesAt.stat(FilesAt.AT_FDCWD, NativeText.of(directory) + "/.", true);
     } catch (SystemCallException e) {
       return; // it is missing, or the call that follows fails with the reason
     }

@@ -10,6 +10,7 @@ import io.regionfs.archive.snapshot.Workers;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -74,7 +75,7 @@ record KnownVersions(Lineage lineage, Workers workers) {
           .filter(entry -> versions.containsKey(entry.name()))
           .forEach(entry -> known.put(versions.get(entry.name()), entry.digest()));
     }
-    return known;
+    return Collections.unmodifiableMap(known);
   }
 
   private Map<String, String> versionsNow(Manifest manifest, Duration patience) throws IOException {
@@ -84,11 +85,10 @@ record KnownVersions(Lineage lineage, Workers workers) {
         manifest.files(),
         entry ->
             FileStatus.afterClose(lineage.directory(), entry.name(), deadline)
-                .filter(
-                    now ->
-                        !now.version().isEmpty()
-                            && now.stat().size() == entry.file().size()
-                            && now.stat().modified().equals(entry.file().modified()))
+                .filter(now ->
+                    !now.version().isEmpty()
+                        && now.stat().size() == entry.file().size()
+                        && now.stat().modified().equals(entry.file().modified()))
                 .ifPresent(now -> versions.put(now.name(), now.version())));
     return versions;
   }

@@ -221,9 +221,8 @@ public record Manifest(Header header, List<Entry> entries) {
         .findFirst()
         .flatMap(entry -> Keys.passOf(entry.key))
         .map(pass -> Keys.FILES + pass)
-        .filter(
-            top ->
-                files.stream()
-                    .allMatch(one -> one.key.equals(top + "/" + NativeText.shown(one.name()))));
+        .filter(top ->
+            files.stream()
+                .allMatch(one -> one.key.equals(top + "/" + NativeText.shown(one.name()))));
   }
 }

@@ -21,6 +21,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Base64;
+import java.util.Collections;
 import java.util.HexFormat;
 import java.util.Iterator;
 import java.util.List;
@@ -334,7 +335,7 @@ final class ManifestFormat {
           bytes(one.getAsJsonObject(), "name").orElseThrow(),
           bytes(one.getAsJsonObject(), "value").orElseThrow().getBytes(ISO_8859_1));
     }
-    return xattrs;
+    return Collections.unmodifiableMap(xattrs);
   }
 
   private static Optional<String> bytes(JsonObject json, String field) {

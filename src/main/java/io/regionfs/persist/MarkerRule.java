@@ -43,9 +43,8 @@ final class MarkerRule {
 
   private Stream<Seen> highestOfNumberedSiblings() {
     return directories.stream().collect(groupingBy(one -> stem(one.name))).values().stream()
-        .map(
-            siblings ->
-                Collections.max(siblings, comparing(one -> one.name, FileNames.BY_NUMBERS)));
+        .map(siblings ->
+            Collections.max(siblings, comparing(one -> one.name, FileNames.BY_NUMBERS)));
   }
 
   private boolean hasChangedSinceASiblingsMarker(Seen directory) {

@@ -216,10 +216,8 @@ final class MissingFiles {
   private Set<String> unread() {
     return missing().stream()
         .map(name -> DatabaseJournals.databaseOf(name).orElse(name))
-        .flatMap(
-            name ->
-                Stream.concat(
-                    Stream.of(name), DatabaseJournals.SUFFIXES.stream().map(name::concat)))
+        .flatMap(name ->
+            Stream.concat(Stream.of(name), DatabaseJournals.SUFFIXES.stream().map(name::concat)))
         .collect(toSet());
   }
 

@@ -165,11 +165,10 @@ final class Pass {
             .map(entry -> lookOf(entry.file()))
             .collect(Collectors.toSet());
     workers.forEach(
-        files(
-            item ->
-                item.file().digest().isEmpty()
-                    && !item.isTorn()
-                    && looks.contains(lookOf(item.member.file()))),
+        files(item ->
+            item.file().digest().isEmpty()
+                && !item.isTorn()
+                && looks.contains(lookOf(item.member.file()))),
         item -> item.file().reader().finish());
   }
 

@@ -209,7 +209,7 @@ public final class Persister implements AutoCloseable {
    * @return whether another attempt would differ
    */
   private boolean setAside(FileChangedException failure, boolean isLastResort) throws IOException {
-    Advice unused = look();
+    var _ = look();
     Instant start = clock.instant();
     boolean differs = false;
     try (Lineage lineage = new Lineage(directory)) {
@@ -218,7 +218,7 @@ public final class Persister implements AutoCloseable {
           new Overwrites(root, isLastResort ? possibleBuffers(root) : List.of(), workers);
       for (int looks = 0; looks < WATCHES; looks++) {
         LockSupport.parkNanos(WATCH_PAUSE.toNanos());
-        unused = look();
+        var _ = look();
       }
       Set<String> buffers = overwrites.sinceStart();
       for (Activity.Seen file : assessor.activity.seen.values()) {
@@ -350,7 +350,7 @@ public final class Persister implements AutoCloseable {
       missing.probe(root, options.excluded, digests.keySet(), workers);
     }
     boolean areStoresWrittenBack = LostStores.writeBackAll(root);
-    List<String> unused = missing.findIncomplete(root, options.excluded);
+    var _ = missing.findIncomplete(root, options.excluded);
     missing.requireIncompleteLeftBehind(root, trusted.orElse(Manifest.NONE));
     missing.forgetRemoved(root);
     Set<String> absent = missing.names();

@@ -130,11 +130,10 @@ public record Restore(Target target, Generation newest, Manifest whole, Manifest
             .flatMap(FileNames::upwards)
             .collect(Collectors.toSet());
     return bad.stream()
-        .map(
-            name ->
-                FileNames.upwards(name)
-                    .filter(at -> !needed.contains(at))
-                    .reduce(name, (lower, upper) -> upper))
+        .map(name ->
+            FileNames.upwards(name)
+                .filter(at -> !needed.contains(at))
+                .reduce(name, (lower, upper) -> upper))
         .distinct()
         .toList();
   }

@@ -28,7 +28,7 @@ record Saves(long last, long previous, long replaced, List<Long> skipped, int sk
   }
 
   Saves withSkipped(long generation) {
-    long before = skipped.isEmpty() ? generation : skipped.get(skipped.size() - 1);
+    long before = skipped.isEmpty() ? generation : skipped.getLast();
     return new Saves(last, previous, replaced, List.of(before, generation), 1);
   }
 

@@ -77,9 +77,8 @@ final class SpreadLoad {
     List<Reserved> own = new ArrayList<>();
     List<Reserved> ordered = new ArrayList<>();
     reserve(loader, files)
-        .forEach(
-            (host, share) ->
-                (copiers.order(host, () -> orderOf(share)) ? ordered : own).addAll(share));
+        .forEach((host, share) ->
+            (copiers.order(host, () -> orderOf(share)) ? ordered : own).addAll(share));
     fill(own, loader, workers);
     Set<String> done = copiers.await().keySet();
     List<Manifest.Entry> left = new ArrayList<>();

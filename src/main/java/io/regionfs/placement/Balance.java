@@ -41,10 +41,9 @@ public final class Balance {
     Comparator<Load> bySurplus = Comparator.comparingLong(this::surplusOf);
     Load from =
         surplus.keySet().stream()
-            .filter(
-                host ->
-                    hasReplica.test(host.id)
-                        && surplusOf(host) > (long) (host.capacityBytes * TOLERANCE))
+            .filter(host ->
+                hasReplica.test(host.id)
+                    && surplusOf(host) > (long) (host.capacityBytes * TOLERANCE))
             .max(bySurplus)
             .orElse(null);
     Load to =

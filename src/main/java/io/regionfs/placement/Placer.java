@@ -93,11 +93,10 @@ public final class Placer {
                 ? node.freeBytes() >= neededBytes
                 : node.hasRoomFor(heldBytes + neededBytes);
     return hosts.stream()
-        .filter(
-            node ->
-                backups.contains(node.id())
-                    ? node.hasRoomFor(neededBytes)
-                    : layout.partOf(node.id()) < 0 && fitsWhole.test(node))
+        .filter(node ->
+            backups.contains(node.id())
+                ? node.hasRoomFor(neededBytes)
+                : layout.partOf(node.id()) < 0 && fitsWhole.test(node))
         .findFirst()
         .map(ClusterNode::id);
   }

@@ -163,7 +163,7 @@ public final class Descriptors {
    */
   public static void isolateThread(int kept) {
     LibC c = LibC.INSTANCE;
-    int unused = c.open("", 0, 0); // fails, and loads the classes for the later call
+    var _ = c.open("", 0, 0); // fails, and loads the classes for the later call
     if (c.syscall(Syscalls.CLOSE_RANGE, kept + 1L, LAST, CLOSE_RANGE_UNSHARE, 0, 0, 0) != 0) {
       return;
     }
@@ -171,7 +171,7 @@ public final class Descriptors {
       c.syscall(Syscalls.CLOSE_RANGE, 0, kept - 1L, 0, 0, 0, 0);
     }
     for (int standard = STDIN; standard <= STDERR; standard++) {
-      unused = c.open("/dev/null", LibC.O_RDWR, 0);
+      var _ = c.open("/dev/null", LibC.O_RDWR, 0);
     }
   }
 }

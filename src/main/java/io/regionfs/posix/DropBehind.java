@@ -79,7 +79,7 @@ public final class DropBehind implements AutoCloseable {
   private void drop(long offset, long length) {
     int open = descriptor();
     if (open >= 0) {
-      int unused = LibC.INSTANCE.posix_fadvise(open, offset, length, POSIX_FADV_DONTNEED);
+      var _ = LibC.INSTANCE.posix_fadvise(open, offset, length, POSIX_FADV_DONTNEED);
     }
   }
 

@@ -64,7 +64,7 @@ public record HostFeatures(
    * @throws IllegalArgumentException if {@value #WITHOUT} has an unknown name
    */
   public static void checkEnvironment() {
-    var unused = ALL.without(System.getenv().getOrDefault(WITHOUT, ""));
+    var _ = ALL.without(System.getenv().getOrDefault(WITHOUT, ""));
   }
 
   private static boolean isAllowed(HostFeature feature, Capabilities capabilities, Path root) {

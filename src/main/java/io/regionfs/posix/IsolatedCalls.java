@@ -81,8 +81,7 @@ public final class IsolatedCalls implements AutoCloseable {
     } catch (IOException e) {
       thread = Path.of("/proc/self/task/" + LibC.INSTANCE.gettid());
     }
-    long unused =
-        make(Syscalls.CLOSE, -1, 0, 0, 0, 0); // fails, and loads all classes that a call needs
+    var _ = make(Syscalls.CLOSE, -1, 0, 0, 0, 0); // fails, and loads all classes that a call needs
     Descriptors.isolateThread(kept);
     return thread + "/fd/";
   }

@@ -14,6 +14,7 @@ import sun.misc.Unsafe;
  * caller must keep the mapping and must have allocated the page. Where others can take the page
  * away, use {@link io.regionfs.posix.memory.MappedMemory}.
  */
+@SuppressWarnings("removal") // with C1, a MemorySegment takes six times as long (decision 47)
 public final class Memory {
   private static final Unsafe UNSAFE = unsafe();
   private static final long BUFFER_ADDRESS = offsetOf(Buffer.class, "address");

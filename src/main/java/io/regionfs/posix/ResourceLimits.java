@@ -24,7 +24,7 @@ public final class ResourceLimits {
     try {
       if (LibC.INSTANCE.syscall(Syscalls.PRLIMIT64, 0, resource, 0, limits, 0, 0) == 0) {
         Memory.putLong(limits, Memory.getLong(limits + Long.BYTES));
-        long unused = LibC.INSTANCE.syscall(Syscalls.PRLIMIT64, 0, resource, limits, 0, 0, 0);
+        var _ = LibC.INSTANCE.syscall(Syscalls.PRLIMIT64, 0, resource, limits, 0, 0, 0);
       }
     } finally {
       Memory.free(limits);

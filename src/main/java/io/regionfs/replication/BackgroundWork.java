@@ -43,14 +43,13 @@ final class BackgroundWork implements AutoCloseable {
   @CanIgnoreReturnValue
   CompletableFuture<Void> start(Runnable task) {
     CompletableFuture<Void> ended = new CompletableFuture<>();
-    workers.executeUnlessClosed(
-        () -> {
-          try {
-            logged(task);
-          } finally {
-            ended.complete(null);
-          }
-        });
+    workers.executeUnlessClosed(() -> {
+      try {
+        logged(task);
+      } finally {
+        ended.complete(null);
+      }
+    });
     return ended;
   }
 

@@ -178,7 +178,7 @@ final class BackupHosts implements AutoCloseable {
       return;
     }
     HomeCall.Builder call = HomeCall.newBuilder().setInode(inode.value()).setCopy(backup.number());
-    var unused = others.ask(backup.host(), call.setEarlierAppends(earlier).build());
+    var _ = others.ask(backup.host(), call.setEarlierAppends(earlier).build());
   }
 
   /** A host has a write lease, or a backup that was not made by {@link #make}. */

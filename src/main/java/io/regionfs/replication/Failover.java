@@ -106,13 +106,11 @@ final class Failover implements AutoCloseable {
     Map<NodeId, Boolean> alive = new HashMap<>();
     List<Map.Entry<InodeId, Held>> orphans = new ArrayList<>();
     held.all()
-        .forEach(
-            (inode, backup) -> {
-              if (lacksPrimary(
-                  inode, backup, home -> alive.computeIfAbsent(home, homes::isAlive))) {
-                orphans.add(Map.entry(inode, backup));
-              }
-            });
+        .forEach((inode, backup) -> {
+          if (lacksPrimary(inode, backup, home -> alive.computeIfAbsent(home, homes::isAlive))) {
+            orphans.add(Map.entry(inode, backup));
+          }
+        });
     work.forEach(orphans, one -> replacePrimary(one.getKey(), one.getValue(), false));
     for (InodeId inode : List.copyOf(expected)) {
       expected.remove(inode);
@@ -144,7 +142,7 @@ final class Failover implements AutoCloseable {
     }
     Layout layout = homes.attributes(inode).layout();
     if (steps.isPrimaryIn(layout)) {
-      boolean unused = held.becomeCandidate(inode, backup);
+      var _ = held.becomeCandidate(inode, backup);
       replicator.watch();
     } else if (layout.roleOf(homes.self()) == Role.IN_SYNC
         && !steps.ownPart(layout).primary().equals(backup.home())) {
@@ -176,20 +174,15 @@ final class Failover implements AutoCloseable {
     auditLater();
     Map<InodeId, Held> seen = new HashMap<>(held.all());
     Map<NodeId, List<InodeId>> byPrimary = new HashMap<>();
-    seen.forEach(
-        (inode, backup) ->
-            byPrimary.computeIfAbsent(backup.home(), primary -> new ArrayList<>()).add(inode));
+    seen.forEach((inode, backup) ->
+        byPrimary.computeIfAbsent(backup.home(), primary -> new ArrayList<>()).add(inode));
     byPrimary.remove(NodeId.NONE);
-    byPrimary.forEach(
-        (primary, inodes) -> {
-          for (int from = 0;
-              from < inodes.size() && homes.isAlive(primary);
-              from += INODES_PER_CALL) {
-            List<InodeId> some =
-                inodes.subList(from, Math.min(from + INODES_PER_CALL, inodes.size()));
-            logged(() -> ask(primary, some, seen));
-          }
-        });
+    byPrimary.forEach((primary, inodes) -> {
+      for (int from = 0; from < inodes.size() && homes.isAlive(primary); from += INODES_PER_CALL) {
+        List<InodeId> some = inodes.subList(from, Math.min(from + INODES_PER_CALL, inodes.size()));
+        logged(() -> ask(primary, some, seen));
+      }
+    });
   }
 
   /** As {@link io.regionfs.data.Regions#replaceLost}. */

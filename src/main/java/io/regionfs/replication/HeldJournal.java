@@ -206,16 +206,15 @@ final class HeldJournal {
     // Nobody drops or adopts the backup meanwhile.
     memory
         .heldCopies()
-        .runUnderLock(
-            () -> {
-              if (record.hasCommand()) {
-                memory.makeFirstBackup(inode, id, node);
-              }
-              LentRegion region = backupOf(inode);
-              if (region != null) {
-                change(region, record);
-              }
-            });
+        .runUnderLock(() -> {
+          if (record.hasCommand()) {
+            memory.makeFirstBackup(inode, id, node);
+          }
+          LentRegion region = backupOf(inode);
+          if (region != null) {
+            change(region, record);
+          }
+        });
   }
 
   /** Null if the file is gone, or the backup has been replaced or given to another primary. */

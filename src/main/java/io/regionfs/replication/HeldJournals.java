@@ -171,7 +171,7 @@ public final class HeldJournals implements AutoCloseable {
       if (journal != null) {
         journal.leave();
       }
-      boolean unused = file.toFile().delete();
+      var _ = file.toFile().delete();
       throw new FsException(Errno.ENOSPC, "no memory for a journal: " + e.getMessage(), e);
     }
   }
@@ -201,15 +201,14 @@ public final class HeldJournals implements AutoCloseable {
 
   private void finishAll() {
     for (HeldJournal journal : journals.values()) {
-      logged(
-          () -> {
-            if (journal.silentNanos() > SILENT_NANOS || !service.isAlive(journal.node())) {
-              journal.fence();
-            }
-            if (!journal.isOpen()) {
-              finish(journal);
-            }
-          });
+      logged(() -> {
+        if (journal.silentNanos() > SILENT_NANOS || !service.isAlive(journal.node())) {
+          journal.fence();
+        }
+        if (!journal.isOpen()) {
+          finish(journal);
+        }
+      });
     }
   }
 

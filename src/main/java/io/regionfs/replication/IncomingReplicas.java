@@ -75,7 +75,7 @@ public final class IncomingReplicas {
     if (stale != null || held.isOfAnother(inode, primary) || held.isCandidate(inode)) {
       requirePrimary(inode, primary);
     }
-    boolean unused =
+    boolean _ =
         held.unlessReplaced(
             inode,
             seen,

@@ -163,12 +163,11 @@ final class InheritedBackups {
   private void send(Region backup, LackingAppend append) {
     long offset = append.offset();
     int length = append.length();
-    hosts.withBuffer(
-        buffer -> {
-          region.read(offset, length, buffer, ReadSink.into(buffer, length));
-          if (backup.appendAt(offset, buffer, 0, length, append.id()) != offset) {
-            throw new FsException(Errno.EIO, "the copy has another size");
-          }
-        });
+    hosts.withBuffer(buffer -> {
+      region.read(offset, length, buffer, ReadSink.into(buffer, length));
+      if (backup.appendAt(offset, buffer, 0, length, append.id()) != offset) {
+        throw new FsException(Errno.EIO, "the copy has another size");
+      }
+    });
   }
 }

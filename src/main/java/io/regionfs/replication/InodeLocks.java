@@ -17,7 +17,7 @@ final class InodeLocks {
   }
 
   void run(InodeId inode, Runnable action) {
-    boolean unused =
+    boolean _ =
         get(
             inode,
             () -> {

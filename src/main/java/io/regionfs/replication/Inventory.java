@@ -76,16 +76,14 @@ public final class Inventory implements AutoCloseable {
   /** Finds {@link LentMemory#lostUnreported}. To be called before other hosts are served. */
   public void findUnreported() {
     if (memory.directory().isNew()) {
-      logged(
-          () -> {
-            forEachListed(
-                (inode, listed) -> {
-                  if (listed.getUnreported()) {
-                    noteUnreported(inode);
-                  }
-                });
-            unnamed.forEach(this::noteUnreported);
-          });
+      logged(() -> {
+        forEachListed((inode, listed) -> {
+          if (listed.getUnreported()) {
+            noteUnreported(inode);
+          }
+        });
+        unnamed.forEach(this::noteUnreported);
+      });
     }
   }
 
@@ -197,14 +195,12 @@ public final class Inventory implements AutoCloseable {
   /** Tells primaries of their lost backups, and backups of their lost primary. */
   private void report() {
     Map<NodeId, List<InodeId>> byHost = new HashMap<>();
-    lost.forEach(
-        (inode, listed) -> {
-          ReplicaSet part = hosts.steps().ownPart(FileLayouts.layout(listed));
-          for (NodeId host :
-              part.primary().equals(self) ? part.inSync() : List.of(part.primary())) {
-            byHost.computeIfAbsent(host, key -> new ArrayList<>()).add(inode);
-          }
-        });
+    lost.forEach((inode, listed) -> {
+      ReplicaSet part = hosts.steps().ownPart(FileLayouts.layout(listed));
+      for (NodeId host : part.primary().equals(self) ? part.inSync() : List.of(part.primary())) {
+        byHost.computeIfAbsent(host, key -> new ArrayList<>()).add(inode);
+      }
+    });
     byHost.forEach((host, inodes) -> logged(() -> hosts.reportLost(inodes, host)));
   }
 
@@ -216,12 +212,11 @@ public final class Inventory implements AutoCloseable {
   /** Counts the files that are listed at this host, and of which it has no bytes. */
   public List<FileGroup> lost() {
     Map<FileLayout, Long> counts = new LinkedHashMap<>();
-    lost.forEach(
-        (inode, layout) -> {
-          if (!memory.hasBytesOf(inode)) {
-            counts.merge(layout, 1L, Long::sum);
-          }
-        });
+    lost.forEach((inode, layout) -> {
+      if (!memory.hasBytesOf(inode)) {
+        counts.merge(layout, 1L, Long::sum);
+      }
+    });
     return counts.entrySet().stream()
         .map(one -> FileGroup.newBuilder().setLayout(one.getKey()).setCount(one.getValue()).build())
         .toList();

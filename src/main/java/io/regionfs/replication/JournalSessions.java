@@ -128,7 +128,7 @@ public final class JournalSessions implements JournalBackups, AutoCloseable {
     boolean all = true;
     for (NodeId host : hosts) {
       try {
-        var unused = others.ask(host, HomeCall.newBuilder().setJournal(ask).build());
+        var _ = others.ask(host, HomeCall.newBuilder().setJournal(ask).build());
       } catch (FsException e) {
         LOG.info("Node {} has not sent the journal of the last run: {}", host, e.getMessage());
         all = false;
@@ -255,7 +255,7 @@ public final class JournalSessions implements JournalBackups, AutoCloseable {
   @Override
   public void close() {
     try {
-      boolean unused = environment.await(told, Duration.ofSeconds(1));
+      var _ = environment.await(told, Duration.ofSeconds(1));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

@@ -197,7 +197,7 @@ final class JournalWriter {
   }
 
   private void fence(boolean needless) {
-    var unused = others.ask(host, call(JournalCall.newBuilder().setClose(needless)));
+    var _ = others.ask(host, call(JournalCall.newBuilder().setClose(needless)));
     fenced = true;
   }
 

@@ -83,7 +83,7 @@ final class JournaledBackup implements Region {
   /** To be called before another host writes to a backup, however this one reaches it. */
   static void leaveJournal(Region backup) {
     if (backup instanceof JournaledBackup journaled) {
-      Region unused = journaled.direct();
+      var _ = journaled.direct();
     }
   }
 

@@ -33,7 +33,7 @@ record LayoutSteps(FileHomes homes) {
 
   /** The primary reserves a host for a new backup. EBUSY if that has another part of the file. */
   void addSyncing(InodeId inode, NodeId host) {
-    var unused =
+    var _ =
         update(
             inode,
             false,

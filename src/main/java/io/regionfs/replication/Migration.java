@@ -185,7 +185,7 @@ final class Migration {
       long version = homes.attributes(inode).layout().version();
       replicator.failover().takeOver(inode, () -> promote(source, version));
     } else {
-      var unused = ask(source, step(HandOverStep.HAND_OVER_STEP_DROP).setFrom(from.value()));
+      var _ = ask(source, step(HandOverStep.HAND_OVER_STEP_DROP).setFrom(from.value()));
     }
     return file.layout().bytesIn(part, size);
   }
@@ -220,10 +220,9 @@ final class Migration {
     NodeId source = primary;
     if (source != null) {
       // Without this call, the primary drops the backup after a few seconds.
-      BackgroundWork.logged(
-          () -> {
-            var unused = ask(source, step(HandOverStep.HAND_OVER_STEP_ABORT));
-          });
+      BackgroundWork.logged(() -> {
+        var _ = ask(source, step(HandOverStep.HAND_OVER_STEP_ABORT));
+      });
     }
   }
 

@@ -68,8 +68,7 @@ public final class Migrations implements AutoCloseable {
           new Migration(inode, new NodeId(ask.getFrom()), replicator, memory::isDraining);
       byTicket.put(ask.getTicket(), begun);
       Migration earlier = arriving.put(inode, begun);
-      var unused =
-          moves.start(() -> begun.run(earlier)).thenRun(() -> arriving.remove(inode, begun));
+      var _ = moves.start(() -> begun.run(earlier)).thenRun(() -> arriving.remove(inode, begun));
       migration = begun;
     }
     migration.throttle(ask.getThrottled());
@@ -105,32 +104,31 @@ public final class Migrations implements AutoCloseable {
   private RegionStat promote(InodeId inode, NodeId to, long version) {
     PrimaryReplica primary = moving(inode);
     LentRegion region = primary.region();
-    return primary.inOrder(
-        () -> {
-          primary.resync().requireFilledFor(to);
-          Layout expected = homes.attributes(inode).layout();
-          if (expected.version() != version) {
-            throw new FsException(Errno.ESTALE, "the file has changed meanwhile: try again");
-          }
-          RegionStat stat = region.role().suspend();
-          Layout now;
-          try {
-            now = steps.handOver(inode, expected, to);
-          } catch (FsException e) {
-            if (!(e instanceof LayoutSteps.Undecided)) { // else the next process finds out
-              region.role().resume(primary::isChangedByThisThread);
-            }
-            throw e;
-          }
-          if (now.roleOf(homes.self()) == ReplicaSet.Role.IN_SYNC) {
-            memory.demote(inode, region, now.version());
-            replicator.watch();
-          } else {
-            memory.abandon(inode, region, now.version());
-          }
-          LOG.debug("region {} has moved to node {}", inode, to);
-          return stat;
-        });
+    return primary.inOrder(() -> {
+      primary.resync().requireFilledFor(to);
+      Layout expected = homes.attributes(inode).layout();
+      if (expected.version() != version) {
+        throw new FsException(Errno.ESTALE, "the file has changed meanwhile: try again");
+      }
+      RegionStat stat = region.role().suspend();
+      Layout now;
+      try {
+        now = steps.handOver(inode, expected, to);
+      } catch (FsException e) {
+        if (!(e instanceof LayoutSteps.Undecided)) { // else the next process finds out
+          region.role().resume(primary::isChangedByThisThread);
+        }
+        throw e;
+      }
+      if (now.roleOf(homes.self()) == ReplicaSet.Role.IN_SYNC) {
+        memory.demote(inode, region, now.version());
+        replicator.watch();
+      } else {
+        memory.abandon(inode, region, now.version());
+      }
+      LOG.debug("region {} has moved to node {}", inode, to);
+      return stat;
+    });
   }
 
   /** Gives up the moves to this host. */

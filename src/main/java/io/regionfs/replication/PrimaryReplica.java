@@ -301,16 +301,15 @@ public final class PrimaryReplica implements ChangeOrder {
   /** Carries out a change that this primary makes itself. No other host has a write lease then. */
   <T> T inOrder(Supplier<T> change) {
     boolean begun = Thread.currentThread().equals(changer);
-    return inOrderKeepingLease(
-        () -> {
-          inherited.adopt();
-          writer.recall();
-          reportBackups();
-          if (!begun) {
-            CallerFence.check();
-          }
-          return change.get();
-        });
+    return inOrderKeepingLease(() -> {
+      inherited.adopt();
+      writer.recall();
+      reportBackups();
+      if (!begun) {
+        CallerFence.check();
+      }
+      return change.get();
+    });
   }
 
   /** As {@link #inOrder}, but another host may keep its write lease. */
@@ -340,12 +339,11 @@ public final class PrimaryReplica implements ChangeOrder {
   }
 
   void inOrder(Runnable change) {
-    Boolean unused =
-        inOrder(
-            () -> {
-              change.run();
-              return true;
-            });
+    Boolean _ =
+        inOrder(() -> {
+          change.run();
+          return true;
+        });
   }
 
   /** Tells the metadata service which backups are in sync, if it does not know. */
@@ -477,28 +475,26 @@ public final class PrimaryReplica implements ChangeOrder {
    * ends.
    */
   private <T> T change(Supplier<T> steps) {
-    return inOrder(
-        () -> {
-          BooleanSupplier fenced = CallerFence.current();
-          long begunUnder = lease;
-          callerIsGone = fenced != null ? fenced : () -> lease != begunUnder;
-          hosts.markChanging(this);
-          try {
-            return steps.get();
-          } finally {
-            callerIsGone = null;
-            hosts.changing().remove(this);
-          }
-        });
+    return inOrder(() -> {
+      BooleanSupplier fenced = CallerFence.current();
+      long begunUnder = lease;
+      callerIsGone = fenced != null ? fenced : () -> lease != begunUnder;
+      hosts.markChanging(this);
+      try {
+        return steps.get();
+      } finally {
+        callerIsGone = null;
+        hosts.changing().remove(this);
+      }
+    });
   }
 
   private void change(Runnable steps) {
-    Boolean unused =
-        change(
-            () -> {
-              steps.run();
-              return true;
-            });
+    Boolean _ =
+        change(() -> {
+          steps.run();
+          return true;
+        });
   }
 
   /** Whether a change is running whose caller may have lost its locks. */
@@ -556,157 +552,144 @@ public final class PrimaryReplica implements ChangeOrder {
           backup -> backup.write(offset, registered.buffer(), registered.position(), (int) length));
       return;
     }
-    hosts.withBuffer(
-        buffer -> {
-          for (long done = 0; done < length; ) {
-            long at = offset + done;
-            int bytes = (int) Math.min(PIECE_BYTES, length - done);
-            source.copy(done, buffer.address(), bytes);
-            atBackups(backup -> backup.write(at, buffer, 0, bytes));
-            done += bytes;
-          }
-        });
+    hosts.withBuffer(buffer -> {
+      for (long done = 0; done < length; ) {
+        long at = offset + done;
+        int bytes = (int) Math.min(PIECE_BYTES, length - done);
+        source.copy(done, buffer.address(), bytes);
+        atBackups(backup -> backup.write(at, buffer, 0, bytes));
+        done += bytes;
+      }
+    });
   }
 
   @Override
   public void write(long offset, long length, MemoryBytes.Source source) {
-    change(
-        () -> {
-          reserve(offset, length);
-          writeBackups(offset, length, source);
-          region.write(offset, length, source);
-        });
+    change(() -> {
+      reserve(offset, length);
+      writeBackups(offset, length, source);
+      region.write(offset, length, source);
+    });
   }
 
   @Override
   public long append(long length, MemoryBytes.Source source, long id) {
-    return change(
-        () -> {
-          Long done = region.changes().appends().find(id);
-          if (done != null) {
-            return done;
-          }
-          long end = region.slot().size();
-          OffsetChecks.checkWrite(end, length);
-          reserve(end, length);
-          if (id != 0 && length <= PIECE_BYTES) {
-            appendBackups(end, (int) length, source, id);
-          } else {
-            writeBackups(end, length, source);
-          }
-          region.changes().appends().add(id, end);
-          return region.append(length, source);
-        });
+    return change(() -> {
+      Long done = region.changes().appends().find(id);
+      if (done != null) {
+        return done;
+      }
+      long end = region.slot().size();
+      OffsetChecks.checkWrite(end, length);
+      reserve(end, length);
+      if (id != 0 && length <= PIECE_BYTES) {
+        appendBackups(end, (int) length, source, id);
+      } else {
+        writeBackups(end, length, source);
+      }
+      region.changes().appends().add(id, end);
+      return region.append(length, source);
+    });
   }
 
   private void appendBackups(long end, int length, MemoryBytes.Source source, long id) {
-    hosts.withBuffer(
-        buffer -> {
-          source.copy(0, buffer.address(), length);
-          at(
-              backups.stream().filter(Backup::isInSync).toList(),
-              backup -> {
-                if (backup.appendAt(end, buffer, 0, length, id) != end) {
-                  throw new FsException(Errno.EIO, "the copy has another size");
-                }
-              });
-          at(
-              backups.stream().filter(backup -> !backup.isInSync()).toList(),
-              backup -> backup.write(end, buffer, 0, length));
-        });
+    hosts.withBuffer(buffer -> {
+      source.copy(0, buffer.address(), length);
+      at(
+          backups.stream().filter(Backup::isInSync).toList(),
+          backup -> {
+            if (backup.appendAt(end, buffer, 0, length, id) != end) {
+              throw new FsException(Errno.EIO, "the copy has another size");
+            }
+          });
+      at(
+          backups.stream().filter(backup -> !backup.isInSync()).toList(),
+          backup -> backup.write(end, buffer, 0, length));
+    });
   }
 
   @Override
   public void overwrite(long offset, ChangedBytes changed, long address) {
-    change(
-        () -> {
-          int first = changed.first();
-          if (changed.last() - first > PIECE_BYTES) {
-            throw new IllegalArgumentException("pages of " + changed.last() + " bytes");
-          }
-          long end = Math.min(offset + changed.last(), region.slot().size());
-          if (offset + first < end) {
-            region.reserve(offset + first, end - offset - first); // before any backup changes
-          }
-          hosts.withBuffer(
-              buffer -> {
-                new MemorySource(address + first).copy(0, buffer.address(), changed.last() - first);
-                ChangedBytes here = changed.from(first);
-                atBackups(backup -> backup.overwrite(offset + first, buffer, 0, here));
-              });
-          region.overwrites().overwrite(offset, changed, address);
-        });
+    change(() -> {
+      int first = changed.first();
+      if (changed.last() - first > PIECE_BYTES) {
+        throw new IllegalArgumentException("pages of " + changed.last() + " bytes");
+      }
+      long end = Math.min(offset + changed.last(), region.slot().size());
+      if (offset + first < end) {
+        region.reserve(offset + first, end - offset - first); // before any backup changes
+      }
+      hosts.withBuffer(buffer -> {
+        new MemorySource(address + first).copy(0, buffer.address(), changed.last() - first);
+        ChangedBytes here = changed.from(first);
+        atBackups(backup -> backup.overwrite(offset + first, buffer, 0, here));
+      });
+      region.overwrites().overwrite(offset, changed, address);
+    });
   }
 
   @Override
   public void truncate(long size) {
-    change(
-        () -> {
-          atBackups(backup -> backup.truncate(size));
-          region.shape().truncate(size);
-        });
+    change(() -> {
+      atBackups(backup -> backup.truncate(size));
+      region.shape().truncate(size);
+    });
   }
 
   @Override
   public void allocate(FallocateMode mode, long offset, long length) {
-    change(
-        () -> {
-          if (mode != FallocateMode.PUNCH_HOLE) {
-            reserve(
-                offset,
-                length,
-                backup -> backup.allocate(FallocateMode.ALLOCATE_KEEP_SIZE, offset, length));
-          }
-          atBackups(backup -> backup.allocate(mode, offset, length));
-          region.shape().allocate(mode, offset, length);
-        });
+    change(() -> {
+      if (mode != FallocateMode.PUNCH_HOLE) {
+        reserve(
+            offset,
+            length,
+            backup -> backup.allocate(FallocateMode.ALLOCATE_KEEP_SIZE, offset, length));
+      }
+      atBackups(backup -> backup.allocate(mode, offset, length));
+      region.shape().allocate(mode, offset, length);
+    });
   }
 
   @Override
   public void setModified(Instant mtime) {
-    change(
-        () -> {
-          atBackups(backup -> backup.setModified(mtime));
-          region.lentSlot().setModified(mtime);
-        });
+    change(() -> {
+      atBackups(backup -> backup.setModified(mtime));
+      region.lentSlot().setModified(mtime);
+    });
   }
 
   @Override
   public void extend(long size) {
-    change(
-        () -> {
-          atBackups(backup -> backup.extend(size));
-          region.shape().extend(size);
-        });
+    change(() -> {
+      atBackups(backup -> backup.extend(size));
+      region.shape().extend(size);
+    });
   }
 
   @Override
   public long extend(Extension extension, long address) {
-    return change(
-        () -> {
-          PageRuns runs = extension.runs();
-          if (region.changes().appends().find(extension.id()) == null) {
-            for (int run = 0; run < runs.size(); run++) {
-              reserve(extension.offset() + runs.start(run), runs.end(run) - runs.start(run));
-            }
-            extendBackups(extension, address);
-          }
-          return region.changes().extendHere(extension, address);
-        });
+    return change(() -> {
+      PageRuns runs = extension.runs();
+      if (region.changes().appends().find(extension.id()) == null) {
+        for (int run = 0; run < runs.size(); run++) {
+          reserve(extension.offset() + runs.start(run), runs.end(run) - runs.start(run));
+        }
+        extendBackups(extension, address);
+      }
+      return region.changes().extendHere(extension, address);
+    });
   }
 
   /** What exceeds a buffer reaches the backups in several steps, as a long append does. */
   private void extendBackups(Extension extension, long address) {
     PageRuns runs = extension.runs();
     if (extension.span() <= PIECE_BYTES) {
-      hosts.withBuffer(
-          buffer -> {
-            new MemorySource(address).copy(0, buffer.address(), extension.span());
-            atBackups(
-                backup -> {
-                  long unused = backup.extend(extension, buffer, 0);
-                });
-          });
+      hosts.withBuffer(buffer -> {
+        new MemorySource(address).copy(0, buffer.address(), extension.span());
+        atBackups(backup -> {
+          var _ = backup.extend(extension, buffer, 0);
+        });
+      });
       return;
     }
     for (int run = 0; run < runs.size(); run++) {
@@ -734,18 +717,17 @@ public final class PrimaryReplica implements ChangeOrder {
             journal.onBegun(before, false);
           }
         };
-    return inOrder(
-        () -> {
-          long old = region.words().change(call, untilBackups);
-          try {
-            resync.passOn(call.offset(), call.end());
-          } catch (FsException e) { // after any other errno, the caller would repeat the change
-            throw new FsException(
-                Errno.ECONNRESET, "a word has changed during a move that may lose it", e);
-          }
-          journal.onMade(old);
-          return old;
-        });
+    return inOrder(() -> {
+      long old = region.words().change(call, untilBackups);
+      try {
+        resync.passOn(call.offset(), call.end());
+      } catch (FsException e) { // after any other errno, the caller would repeat the change
+        throw new FsException(
+            Errno.ECONNRESET, "a word has changed during a move that may lose it", e);
+      }
+      journal.onMade(old);
+      return old;
+    });
   }
 
   // ---- ending
@@ -755,15 +737,14 @@ public final class PrimaryReplica implements ChangeOrder {
     if (resync.isMoving()) {
       return;
     }
-    inOrder(
-        () -> {
-          if (!resync.isMoving()) {
-            giveUp(List.copyOf(backups));
-            reportBackups();
-            region.role().endBackups();
-            region.changes().order(null);
-          }
-        });
+    inOrder(() -> {
+      if (!resync.isMoving()) {
+        giveUp(List.copyOf(backups));
+        reportBackups();
+        region.role().endBackups();
+        region.changes().order(null);
+      }
+    });
   }
 
   @Override

@@ -39,27 +39,25 @@ final class RegionRecovery implements AutoCloseable {
     this.repetition =
         new DeferredTask(
             memory.environment(), "copy-recovery", () -> memory.forEachRegion(this::repeat));
-    memory.forEachRegion(
-        (inode, region) -> {
-          if (region.role().is(Role.UNDECIDED)) {
-            undecided.add(region);
-          }
-        });
+    memory.forEachRegion((inode, region) -> {
+      if (region.role().is(Role.UNDECIDED)) {
+        undecided.add(region);
+      }
+    });
   }
 
   void run() {
-    memory.forEachRegion(
-        (inode, region) -> {
-          try {
-            recover(inode, region);
-          } catch (FsException e) {
-            if (e.errno() != Errno.EIO) {
-              throw e;
-            }
-            LOG.warn("Region {} is recovered later: {}", inode, e.getMessage());
-            postpone(region);
-          }
-        });
+    memory.forEachRegion((inode, region) -> {
+      try {
+        recover(inode, region);
+      } catch (FsException e) {
+        if (e.errno() != Errno.EIO) {
+          throw e;
+        }
+        LOG.warn("Region {} is recovered later: {}", inode, e.getMessage());
+        postpone(region);
+      }
+    });
   }
 
   private void postpone(LentRegion region) {

@@ -28,21 +28,19 @@ record ReplicaComparison(
   Compared compare(long from, long length) {
     Set<Backup> different = new LinkedHashSet<>();
     long[] at = {from};
-    hosts.withBuffer(
-        buffer -> {
-          for (long done = 0; done < length && at[0] >= 0; done += PIECE_BYTES) {
-            at[0] = primary.inOrder(() -> comparePiece(nextData(at[0]), buffer, different));
-          }
-        });
-    primary.inOrder(
-        () -> {
-          different.retainAll(primary.backups());
-          if (!different.isEmpty()) {
-            LOG.error("region {} differs from copies at other hosts; they are made anew", inode);
-            primary.giveUp(List.copyOf(different));
-            primary.reportBackups();
-          }
-        });
+    hosts.withBuffer(buffer -> {
+      for (long done = 0; done < length && at[0] >= 0; done += PIECE_BYTES) {
+        at[0] = primary.inOrder(() -> comparePiece(nextData(at[0]), buffer, different));
+      }
+    });
+    primary.inOrder(() -> {
+      different.retainAll(primary.backups());
+      if (!different.isEmpty()) {
+        LOG.error("region {} differs from copies at other hosts; they are made anew", inode);
+        primary.giveUp(List.copyOf(different));
+        primary.reportBackups();
+      }
+    });
     return new Compared(Math.max(0, at[0]), different.size());
   }
 

@@ -202,7 +202,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
   /** Makes the region of this host's part, unless it exists or is lost. */
   void makeIfUnwritten(Attributes file) {
     if (isUnwritten(file)) {
-      var unused = memory.findOrMake(file.inode(), file.layout().version());
+      var _ = memory.findOrMake(file.inode(), file.layout().version());
     }
   }
 
@@ -368,8 +368,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
             file.layout().wanted(),
             valid < 0 ? PrimaryReplica.UNKNOWN_LEASE : valid);
     primary.beginInSync(backups);
-    boolean unused =
-        region.role().beginBackups(primary::isChangedByThisThread); // nobody has it open
+    boolean _ = region.role().beginBackups(primary::isChangedByThisThread); // nobody has it open
     region.changes().order(primary);
   }
 
@@ -443,7 +442,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
   void serve(LentRegion region, Attributes file, boolean equal) {
     InodeId inode = file.inode();
     // Under an older layout, this host had another part, or was about to get a further one.
-    boolean unused = region.slot().raiseLeastLayout(file.layout().version());
+    var _ = region.slot().raiseLeastLayout(file.layout().version());
     ReplicaSet part = hosts.steps().ownPart(file.layout());
     if (!part.isReplicated()) {
       region.role().wantBackups(false);

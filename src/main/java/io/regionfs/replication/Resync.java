@@ -87,15 +87,14 @@ final class Resync {
 
   /** Returns a backup that has to be filled, or null if there is none. */
   private @Nullable Backup beginOrEnd(boolean awaited) {
-    return primary.inOrder(
-        () -> {
-          giveUpEnded();
-          endSurplus();
-          Backup backup = unfilled();
-          return backup == null && primary.backups().size() < primary.wanted() - 1
-              ? begin(awaited)
-              : backup;
-        });
+    return primary.inOrder(() -> {
+      giveUpEnded();
+      endSurplus();
+      Backup backup = unfilled();
+      return backup == null && primary.backups().size() < primary.wanted() - 1
+          ? begin(awaited)
+          : backup;
+    });
   }
 
   /** Ends the newest backups if there are too many. The caller holds the order of changes. */
@@ -202,11 +201,10 @@ final class Resync {
     long start = environment.nanos();
     try {
       Backup its =
-          primary.inOrder(
-              () ->
-                  Objects.requireNonNullElseGet(
-                      backupAt(host),
-                      () -> primary.add(host, hosts.homes().attributes(inode).layout())));
+          primary.inOrder(() ->
+              Objects.requireNonNullElseGet(
+                  backupAt(host),
+                  () -> primary.add(host, hosts.homes().attributes(inode).layout())));
       Backup next = unfilled();
       for (; next != null && environment.nanos() - start < STEP_NANOS; next = unfilled()) {
         Backup backup = next;
@@ -249,16 +247,15 @@ final class Resync {
 
   /** Ends the backup at one host, after {@link #fillFor} another. */
   void replace(NodeId from, NodeId to) {
-    primary.inOrder(
-        () -> {
-          requireFilledFor(to);
-          Backup old = backupAt(from);
-          if (old != null) {
-            primary.giveUp(List.of(old));
-            primary.reportBackups();
-          }
-          endMove(to);
-        });
+    primary.inOrder(() -> {
+      requireFilledFor(to);
+      Backup old = backupAt(from);
+      if (old != null) {
+        primary.giveUp(List.of(old));
+        primary.reportBackups();
+      }
+      endMove(to);
+    });
   }
 
   /** Resyncs one piece. After the last one, the backup is in sync. */
@@ -300,7 +297,7 @@ final class Resync {
         List.of(backup),
         one -> {
           one.truncate(size);
-          var unused = one.finalStat();
+          var _ = one.finalStat();
           region
               .shape()
               .reservedBeyondSize()
@@ -326,14 +323,13 @@ final class Resync {
   /** Gives a backup a range of what is here. The caller holds the order of changes. */
   void send(Region backup, long from, long to) {
     long end = Math.min(to, region.slot().size());
-    hosts.withBuffer(
-        buffer -> {
-          for (long at = from; at < end; at += PIECE_BYTES) {
-            int bytes = (int) Math.min(PIECE_BYTES, end - at);
-            region.read(at, bytes, buffer, ReadSink.into(buffer, bytes));
-            backup.write(at, buffer, 0, bytes);
-          }
-        });
+    hosts.withBuffer(buffer -> {
+      for (long at = from; at < end; at += PIECE_BYTES) {
+        int bytes = (int) Math.min(PIECE_BYTES, end - at);
+        region.read(at, bytes, buffer, ReadSink.into(buffer, bytes));
+        backup.write(at, buffer, 0, bytes);
+      }
+    });
   }
 
   /** The caller holds the order of changes. */
@@ -351,11 +347,10 @@ final class Resync {
     if (primary.writer().isWriting()) {
       return;
     }
-    primary.inOrder(
-        () -> {
-          giveUpEnded();
-          primary.atBackups(Region::finalStat); // also gives back memory that was ahead of writes
-          hosts.unchecked().remove(inode);
-        });
+    primary.inOrder(() -> {
+      giveUpEnded();
+      primary.atBackups(Region::finalStat); // also gives back memory that was ahead of writes
+      hosts.unchecked().remove(inode);
+    });
   }
 }

@@ -9,12 +9,11 @@ final class Uninterrupted {
   private Uninterrupted() {}
 
   static void run(Runnable operation) {
-    boolean unused =
-        get(
-            () -> {
-              operation.run();
-              return true;
-            });
+    boolean _ =
+        get(() -> {
+          operation.run();
+          return true;
+        });
   }
 
   static <T> T get(Supplier<T> operation) {
@@ -28,7 +27,7 @@ final class Uninterrupted {
             throw e;
           }
           interrupted = true;
-          boolean unused = Thread.interrupted(); // or the next attempt would end at once, too
+          var _ = Thread.interrupted(); // or the next attempt would end at once, too
         }
       }
     } finally {

@@ -72,24 +72,23 @@ public final class WriteLeaseHolder {
 
   /** Gives a host the lease, until this primary recalls it. */
   public Grant lend(Holder host) {
-    return primary.inOrderKeepingLease(
-        () -> {
-          if (primary.isOnlyMoving()
-              || !primary.isComplete()
-              || (holder != null && !host.equals(holder))) {
-            return Grant.NONE;
-          }
-          primary.reportBackups();
-          primary.atBackups(JournaledBackup::leaveJournal);
-          if (!primary.isComplete()) {
-            return Grant.NONE;
-          }
-          set(host);
-          hosts.uses(host.host);
-          Grant grant = new Grant(List.copyOf(primary.backups()), excludeReaders(host.host));
-          LOG.debug("node {} writes to region {}: {}", host.host, inode, grant);
-          return grant;
-        });
+    return primary.inOrderKeepingLease(() -> {
+      if (primary.isOnlyMoving()
+          || !primary.isComplete()
+          || (holder != null && !host.equals(holder))) {
+        return Grant.NONE;
+      }
+      primary.reportBackups();
+      primary.atBackups(JournaledBackup::leaveJournal);
+      if (!primary.isComplete()) {
+        return Grant.NONE;
+      }
+      set(host);
+      hosts.uses(host.host);
+      Grant grant = new Grant(List.copyOf(primary.backups()), excludeReaders(host.host));
+      LOG.debug("node {} writes to region {}: {}", host.host, inode, grant);
+      return grant;
+    });
   }
 
   /** Returns false if others read the region too. */
@@ -125,14 +124,13 @@ public final class WriteLeaseHolder {
   public void endExclusive() {
     if (exclusive) {
       region.readers().add(NodeId.NONE);
-      boolean unused =
-          primary.inOrderKeepingLease(
-              () -> {
-                if (exclusive) {
-                  recall();
-                }
-                return true;
-              });
+      boolean _ =
+          primary.inOrderKeepingLease(() -> {
+            if (exclusive) {
+              recall();
+            }
+            return true;
+          });
     }
   }
 
@@ -176,14 +174,13 @@ public final class WriteLeaseHolder {
    * @param complete whether each of its writes has reached all backups and the primary
    */
   public void returned(long lease, boolean complete) {
-    primary.inOrderKeepingLease(
-        () -> {
-          Holder now = holder;
-          if (now != null && now.lease == lease) {
-            end(complete);
-          }
-          return true;
-        });
+    primary.inOrderKeepingLease(() -> {
+      Holder now = holder;
+      if (now != null && now.lease == lease) {
+        end(complete);
+      }
+      return true;
+    });
   }
 
   /** Ends the lease, if a host has it. The caller holds the order of changes. */

@@ -124,7 +124,7 @@ public final class AppendRecords {
     for (int slot : mount.all(Kind.APPEND)) {
       long[] fields = new long[PLACE + 1];
       Arrays.setAll(fields, field -> field == TIME ? environment.nanos() : mount.get(slot, field));
-      int unused = table.add(Kind.APPEND, fields);
+      var _ = table.add(Kind.APPEND, fields);
     }
     try {
       table.keepIn(file);

@@ -114,25 +114,22 @@ public final class HandleRecords {
 
   public List<File> files() {
     return files.values().stream()
-        .map(
-            slot ->
-                new File(
-                    table.get(slot, 0),
-                    new InodeId(table.get(slot, 1)),
-                    table.get(slot, 2),
-                    (int) table.get(slot, 3),
-                    (int) table.get(slot, 4),
-                    table.get(slot, 5) != 0,
-                    (int) table.get(slot, 6)))
+        .map(slot ->
+            new File(
+                table.get(slot, 0),
+                new InodeId(table.get(slot, 1)),
+                table.get(slot, 2),
+                (int) table.get(slot, 3),
+                (int) table.get(slot, 4),
+                table.get(slot, 5) != 0,
+                (int) table.get(slot, 6)))
         .toList();
   }
 
   public List<Directory> directories() {
     return directories.values().stream()
-        .map(
-            slot ->
-                new Directory(
-                    table.get(slot, 0), new InodeId(table.get(slot, 1)), table.get(slot, 2)))
+        .map(slot ->
+            new Directory(table.get(slot, 0), new InodeId(table.get(slot, 1)), table.get(slot, 2)))
         .toList();
   }
 

@@ -38,7 +38,7 @@ public record WatchdogNote(long watchdog, long node, long waiter, String reason)
               Long.parseLong(words[0]),
               Long.parseLong(words[1]),
               Long.parseLong(words[2]),
-              lines.size() < 2 ? "" : lines.get(lines.size() - 1));
+              lines.size() < 2 ? "" : lines.getLast());
     } catch (IOException | NumberFormatException e) {
       return NONE;
     }

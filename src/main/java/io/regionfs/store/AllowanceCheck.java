@@ -47,7 +47,7 @@ public final class AllowanceCheck {
     if (repair && region != null) {
       allowances.giveBack(region.lentSlot());
     } else if (repair) {
-      AllowanceService.Allowance unused = metadata.request(inode, 0, 0, 0);
+      var _ = metadata.request(inode, 0, 0, 0);
     }
   }
 

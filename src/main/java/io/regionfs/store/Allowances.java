@@ -289,7 +289,7 @@ public final class Allowances implements AutoCloseable {
       }
       mine.reported = false;
       long held = region.withHeldBytes(bytes -> mine.bytes = bytes);
-      Allowance unused = mine.ask(metadata, held, held, held);
+      var _ = mine.ask(metadata, held, held, held);
     } finally {
       mine.turn.unlock();
     }
@@ -358,22 +358,21 @@ public final class Allowances implements AutoCloseable {
   /** This host has become the primary of a region: it soon tells the service what that uses. */
   void onPromoted(LentSlot region) {
     if (areNeeded()) {
-      Known unused = of(region);
+      var _ = of(region);
     }
   }
 
   private void checkInvariants() {
-    known.forEach(
-        (inode, one) -> {
-          if (one.reported
-              && one.unlimited < 0
-              && !one.region.hasEnded()
-              && !one.region.isDirect()
-              && !exempt.contains(inode)) {
-            long used = one.region.countedBytes();
-            assert used <= one.bytes
-                : "region " + inode + " uses " + used + " bytes and may use " + one.bytes;
-          }
-        });
+    known.forEach((inode, one) -> {
+      if (one.reported
+          && one.unlimited < 0
+          && !one.region.hasEnded()
+          && !one.region.isDirect()
+          && !exempt.contains(inode)) {
+        long used = one.region.countedBytes();
+        assert used <= one.bytes
+            : "region " + inode + " uses " + used + " bytes and may use " + one.bytes;
+      }
+    });
   }
 }

@@ -119,7 +119,7 @@ public final class AppendLock {
           nanos = token == 0 ? HELD_NANOS : takenAtNanos + HELD_NANOS - environment.nanos();
           nanos = nanos > 0 ? Math.min(nanos, ASKING_NANOS) : ASKING_NANOS;
         }
-        boolean unused = environment.await(next, Duration.ofNanos(nanos));
+        var _ = environment.await(next, Duration.ofNanos(nanos));
       }
     } catch (InterruptedException e) {
       stopWaiting();

@@ -97,15 +97,13 @@ public final class BackupReplicas {
    * @throws FsException EAGAIN if the copy is not what it was
    */
   public <T> T unlessReplaced(InodeId inode, @Nullable Held seen, Supplier<T> change) {
-    return underLock(
-        () -> {
-          Held now = copies.get(inode);
-          if (now != null && !now.equals(seen)) {
-            throw new FsException(
-                Errno.EAGAIN, "the copy of region " + inode + " has just changed");
-          }
-          return change.get();
-        });
+    return underLock(() -> {
+      Held now = copies.get(inode);
+      if (now != null && !now.equals(seen)) {
+        throw new FsException(Errno.EAGAIN, "the copy of region " + inode + " has just changed");
+      }
+      return change.get();
+    });
   }
 
   /**
@@ -138,7 +136,7 @@ public final class BackupReplicas {
     make(inode, number, NodeId.NONE);
     LentRegion region = find(inode, number);
     region.role().become(Role.CANDIDATE);
-    boolean unused = region.slot().raiseLeastLayout(layoutVersion);
+    var _ = region.slot().raiseLeastLayout(layoutVersion);
   }
 
   /**
@@ -220,16 +218,15 @@ public final class BackupReplicas {
 
   private void recoverMemory(LentRegion region, InodeId inode) {
     if (region.slot().allocatedBytes() != 0 || host.files().exists(inode)) {
-      boolean unused = region.recover();
+      var _ = region.recover();
     }
   }
 
   public void assignTo(InodeId inode, Held seen, NodeId home) {
-    runUnderLock(
-        () -> {
-          endCandidacy(inode);
-          copies.replace(inode, seen, new Held(seen.region, home));
-        });
+    runUnderLock(() -> {
+      endCandidacy(inode);
+      copies.replace(inode, seen, new Held(seen.region, home));
+    });
   }
 
   public boolean has(InodeId inode) {
@@ -247,34 +244,31 @@ public final class BackupReplicas {
   }
 
   public void drop(InodeId inode, Held seen) {
-    runUnderLock(
-        () -> {
-          if (seen.equals(copies.get(inode))) {
-            drop(inode);
-          }
-        });
+    runUnderLock(() -> {
+      if (seen.equals(copies.get(inode))) {
+        drop(inode);
+      }
+    });
   }
 
   void drop(InodeId inode) {
-    runUnderLock(
-        () -> {
-          Held held = copies.remove(inode);
-          if (held != null) {
-            whenDropped.accept(inode);
-            held.region.drop(slots, false);
-          }
-        });
+    runUnderLock(() -> {
+      Held held = copies.remove(inode);
+      if (held != null) {
+        whenDropped.accept(inode);
+        held.region.drop(slots, false);
+      }
+    });
   }
 
   /** Drops a copy with this number, if there is one. */
   public void drop(InodeId inode, long number) {
-    runUnderLock(
-        () -> {
-          Held held = copies.get(inode);
-          if (held != null && held.region.slot().copyNumber() == number) {
-            drop(inode);
-          }
-        });
+    runUnderLock(() -> {
+      Held held = copies.get(inode);
+      if (held != null && held.region.slot().copyNumber() == number) {
+        drop(inode);
+      }
+    });
   }
 
   /**
@@ -284,27 +278,25 @@ public final class BackupReplicas {
    * @return false if the copy is not what it was
    */
   public boolean becomeCandidate(InodeId inode, Held seen) {
-    return underLock(
-        () -> {
-          if (!seen.equals(copies.get(inode))) {
-            return false;
-          }
-          if (seen.region.role().is(Role.BACKUP)) {
-            seen.region.role().become(Role.CANDIDATE);
-          }
-          return true;
-        });
+    return underLock(() -> {
+      if (!seen.equals(copies.get(inode))) {
+        return false;
+      }
+      if (seen.region.role().is(Role.BACKUP)) {
+        seen.region.role().become(Role.CANDIDATE);
+      }
+      return true;
+    });
   }
 
   /** This host is not the primary after all. */
   public void endCandidacy(InodeId inode) {
-    runUnderLock(
-        () -> {
-          Held held = copies.get(inode);
-          if (held != null && held.region.role().is(Role.CANDIDATE)) {
-            held.region.role().become(Role.BACKUP);
-          }
-        });
+    runUnderLock(() -> {
+      Held held = copies.get(inode);
+      if (held != null && held.region.role().is(Role.CANDIDATE)) {
+        held.region.role().become(Role.BACKUP);
+      }
+    });
   }
 
   public boolean isCandidate(InodeId inode) {

@@ -151,7 +151,7 @@ public final class CleanerWatch implements BackingFiles.Watch, AutoCloseable {
     probe.close();
     sweep.close();
     synchronized (this) {
-      boolean unused = otherFiles != null && renewDirectory(); // so that the slots can be saved
+      var _ = otherFiles != null && renewDirectory(); // so that the slots can be saved
       closed = true;
     }
   }

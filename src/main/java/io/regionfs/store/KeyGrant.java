@@ -102,7 +102,7 @@ final class KeyGrant {
   }
 
   private long next() {
-    return extents.nextMember(ranges.get(ranges.size() - 1).end());
+    return extents.nextMember(ranges.getLast().end());
   }
 
   /** With more bytes, the last idle keys of an answer could evict the first ones. */

@@ -98,7 +98,7 @@ public final class LayoutFence {
   public void ensure(long version) {
     if (inForce.get() < version) {
       requireNotPassedThrough();
-      boolean unused = region.slot().raiseLeastLayout(version);
+      var _ = region.slot().raiseLeastLayout(version);
       enforce(version);
     }
   }

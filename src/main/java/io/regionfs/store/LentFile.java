@@ -52,7 +52,7 @@ final class LentFile implements BackingFile {
 
   @Override
   public void close() {
-    boolean unused = endOnce();
+    var _ = endOnce();
   }
 
   private boolean endOnce() {

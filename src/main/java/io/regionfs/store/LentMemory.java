@@ -320,11 +320,10 @@ public final class LentMemory implements Regions {
 
   /** From now on appends are recorded. Called before anybody can append. */
   public void recordAppendsIn(AppendRecords records) {
-    records.recover(
-        inode -> {
-          LentRegion region = regions.get(inode);
-          return region == null ? -1 : region.slot().size();
-        });
+    records.recover(inode -> {
+      LentRegion region = regions.get(inode);
+      return region == null ? -1 : region.slot().size();
+    });
     records.recoverWords(this::readRecovered);
     appends = new AppendLog(records);
   }
@@ -429,7 +428,7 @@ public final class LentMemory implements Regions {
 
   /** Makes the region of a new file, if there is none yet. */
   public void make(InodeId inode) {
-    var unused = findOrMake(inode, ANY_LAYOUT);
+    var _ = findOrMake(inode, ANY_LAYOUT);
   }
 
   /**
@@ -445,18 +444,17 @@ public final class LentMemory implements Regions {
       return found;
     }
     // A copy has the same file as a region would.
-    return held.underLock(
-        () -> {
-          Long left = departures.get(inode);
-          boolean outdated =
-              left != null
-                  && (left == NotPrimaryException.UNKNOWN
-                      || layoutVersion < left
-                      || layoutVersion == ANY_LAYOUT);
-          return held.has(inode) || outdated
-              ? find(inode)
-              : regions.computeIfAbsent(inode, this::newRegion);
-        });
+    return held.underLock(() -> {
+      Long left = departures.get(inode);
+      boolean outdated =
+          left != null
+              && (left == NotPrimaryException.UNKNOWN
+                  || layoutVersion < left
+                  || layoutVersion == ANY_LAYOUT);
+      return held.has(inode) || outdated
+          ? find(inode)
+          : regions.computeIfAbsent(inode, this::newRegion);
+    });
   }
 
   private LentRegion newRegion(InodeId inode) {
@@ -549,14 +547,13 @@ public final class LentMemory implements Regions {
    * takes its place. Returns false if this host has the file's bytes.
    */
   public boolean tryGiveUp(InodeId inode, long layoutVersion) {
-    return held.underLock(
-        () -> {
-          boolean lacks = !hasBytesOf(inode);
-          if (lacks) {
-            departures.merge(inode, layoutVersion, Math::max);
-          }
-          return lacks;
-        });
+    return held.underLock(() -> {
+      boolean lacks = !hasBytesOf(inode);
+      if (lacks) {
+        departures.merge(inode, layoutVersion, Math::max);
+      }
+      return lacks;
+    });
   }
 
   /**
@@ -574,12 +571,11 @@ public final class LentMemory implements Regions {
 
   /** Begins the empty backup of a file that its primary has just made, if there is none yet. */
   public void makeFirstBackup(InodeId inode, long number, NodeId primary) {
-    held.runUnderLock(
-        () -> {
-          if (!hasBytesOf(inode) && !directory.isLost(inode)) {
-            held.make(inode, number, primary);
-          }
-        });
+    held.runUnderLock(() -> {
+      if (!hasBytesOf(inode) && !directory.isLost(inode)) {
+        held.make(inode, number, primary);
+      }
+    });
   }
 
   public SpareRegions spare() {
@@ -635,17 +631,16 @@ public final class LentMemory implements Regions {
     if (draining) {
       throw new FsException(Errno.ENOSPC, "the other host is being drained");
     }
-    held.runUnderLock(
-        () -> {
-          if (stale != null) {
-            abandon(inode, stale, NotPrimaryException.UNKNOWN);
-          }
-          if (regions.containsKey(inode)) {
-            throw new FsException(Errno.EAGAIN, "this host has just got a part of file " + inode);
-          }
-          held.make(inode, number, primary);
-          directory.forgetLoss(inode);
-        });
+    held.runUnderLock(() -> {
+      if (stale != null) {
+        abandon(inode, stale, NotPrimaryException.UNKNOWN);
+      }
+      if (regions.containsKey(inode)) {
+        throw new FsException(Errno.EAGAIN, "this host has just got a part of file " + inode);
+      }
+      held.make(inode, number, primary);
+      directory.forgetLoss(inode);
+    });
   }
 
   /** As {@link Regions#beginPart}. The caller has checked the version. */
@@ -657,13 +652,12 @@ public final class LentMemory implements Regions {
     if (freeBytes() < bytes) {
       throw new FsException(Errno.ENOSPC, "the other host is full by now");
     }
-    held.runUnderLock(
-        () -> {
-          if (hasBytesOf(inode)) {
-            throw new FsException(Errno.EBUSY, "the other host has bytes of file " + inode);
-          }
-          held.makePending(inode, number, layoutVersion);
-        });
+    held.runUnderLock(() -> {
+      if (hasBytesOf(inode)) {
+        throw new FsException(Errno.EBUSY, "the other host has bytes of file " + inode);
+      }
+      held.makePending(inode, number, layoutVersion);
+    });
   }
 
   /** Tells the service at once what a region uses, if a quota limits that. */
@@ -729,12 +723,11 @@ public final class LentMemory implements Regions {
   }
 
   private void depart(InodeId inode, LentRegion region, long version, Runnable end) {
-    held.runUnderLock(
-        () -> {
-          region.leftInVersion(version);
-          departures.put(inode, version);
-          remove(inode, region, false, end);
-        });
+    held.runUnderLock(() -> {
+      region.leftInVersion(version);
+      departures.put(inode, version);
+      remove(inode, region, false, end);
+    });
   }
 
   /**
@@ -833,7 +826,7 @@ public final class LentMemory implements Regions {
       if (region != null) {
         host.allowances().giveBack(region.lentSlot());
       } else if (!hasBytesOf(inode)) { // else a backup, which reports when it is promoted
-        AllowanceService.Allowance unused = metadata.request(inode, 0, 0, 0);
+        var _ = metadata.request(inode, 0, 0, 0);
       }
     }
   }
@@ -868,24 +861,22 @@ public final class LentMemory implements Regions {
   public List<Map.Entry<InodeId, Long>> largest(int most) {
     PriorityQueue<Map.Entry<InodeId, Long>> found =
         new PriorityQueue<>(Map.Entry.comparingByValue());
-    regions.forEach(
-        (inode, region) -> {
-          found.add(Map.entry(inode, region.slot().allocatedBytes()));
-          if (found.size() > most) {
-            found.remove();
-          }
-        });
+    regions.forEach((inode, region) -> {
+      found.add(Map.entry(inode, region.slot().allocatedBytes()));
+      if (found.size() > most) {
+        found.remove();
+      }
+    });
     return found.stream().sorted(Map.Entry.<InodeId, Long>comparingByValue().reversed()).toList();
   }
 
   @Override
   public List<Map.Entry<InodeId, Long>> largestMovable(int most) {
     return largest(most).stream()
-        .filter(
-            file -> {
-              LentRegion region = regions.get(file.getKey());
-              return region != null && !region.slot().isDirect();
-            })
+        .filter(file -> {
+          LentRegion region = regions.get(file.getKey());
+          return region != null && !region.slot().isDirect();
+        })
         .toList();
   }
 

@@ -250,7 +250,7 @@ public final class LentRegion {
   }
 
   public void write(long offset, long length, MemoryBytes.Source source) {
-    Boolean unused =
+    Boolean _ =
         storing(
             offset,
             length,
@@ -320,7 +320,7 @@ public final class LentRegion {
 
   /** Writes bytes and leaves the size as it is. The caller has the turn to append. */
   void fill(long offset, long length, MemoryBytes.Source source) {
-    Boolean unused =
+    Boolean _ =
         storing(
             offset,
             length,
@@ -397,31 +397,30 @@ public final class LentRegion {
   private <T> T storing(
       long offset, long length, long cleanTo, boolean allocates, Function<Executor, T> store) {
     long end = offset + length;
-    return lentSlot.withAllowance(
-        () -> {
-          lock.sharedToWrite();
-          if (lentSlot.direct() == null
-              && !(memory.extents().contains(offset, end) && shape.isCleanTo(cleanTo))) {
-            lock.unlockShared();
-            lockToFill(offset, end, cleanTo);
-            try {
-              if (lentSlot.direct() == null) {
-                if (allocates) {
-                  return store.apply(lock::runUnlocked);
-                }
-                memory.allocate(offset, end, lock::runUnlocked);
-              }
-              lock.sharedToo();
-            } finally {
-              lock.unlockFill();
+    return lentSlot.withAllowance(() -> {
+      lock.sharedToWrite();
+      if (lentSlot.direct() == null
+          && !(memory.extents().contains(offset, end) && shape.isCleanTo(cleanTo))) {
+        lock.unlockShared();
+        lockToFill(offset, end, cleanTo);
+        try {
+          if (lentSlot.direct() == null) {
+            if (allocates) {
+              return store.apply(lock::runUnlocked);
             }
+            memory.allocate(offset, end, lock::runUnlocked);
           }
-          try {
-            return store.apply(Runnable::run);
-          } finally {
-            lock.unlockShared();
-          }
-        });
+          lock.sharedToo();
+        } finally {
+          lock.unlockFill();
+        }
+      }
+      try {
+        return store.apply(Runnable::run);
+      } finally {
+        lock.unlockShared();
+      }
+    });
   }
 
   /** Bytes beyond the size may be those of a running fill, so clearing them waits for all fills. */
@@ -437,7 +436,7 @@ public final class LentRegion {
 
   /** Makes sure that a later write of this range finds memory. Nobody can see this. */
   public void reserve(long offset, long length) {
-    Boolean unused = storing(offset, length, offset, false, copier -> true);
+    Boolean _ = storing(offset, length, offset, false, copier -> true);
   }
 
   /** The first byte at or after an offset that is in memory; −1 if there is none. */

@@ -110,12 +110,11 @@ public final class LocalRegion implements Region {
   }
 
   private void allocating(Runnable operation) {
-    Boolean unused =
-        allocating(
-            () -> {
-              operation.run();
-              return true;
-            });
+    Boolean _ =
+        allocating(() -> {
+          operation.run();
+          return true;
+        });
   }
 
   @Override

@@ -106,7 +106,7 @@ final class PieceMemory {
       data.add(0, Math.min(length, KernelPage.BYTES));
     }
     if (piece.isMapped() && data.bytes() == length) {
-      boolean unused =
+      boolean _ =
           fillUnlocked(
               piece,
               fd -> {

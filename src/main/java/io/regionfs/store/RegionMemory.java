@@ -532,12 +532,10 @@ final class RegionMemory {
     extendFile(gaps.end());
     countAhead();
     try {
-      copier.execute(
-          () -> {
-            host.files().reserve(inode, gaps);
-            gaps.forEach(
-                0, Long.MAX_VALUE, (from, to) -> forParts(from, to, RegionMemory::populate));
-          });
+      copier.execute(() -> {
+        host.files().reserve(inode, gaps);
+        gaps.forEach(0, Long.MAX_VALUE, (from, to) -> forParts(from, to, RegionMemory::populate));
+      });
     } catch (FsException e) {
       gaps.forEach(0, Long.MAX_VALUE, (from, to) -> host.files().punch(inode, from, to));
       throw e;
@@ -681,13 +679,11 @@ final class RegionMemory {
 
   private Collection<MappedChunk> piecesIn(long from, long to) {
     List<MappedChunk> pieces = new ArrayList<>();
-    mapped.forEach(
-        (index, piece) -> {
-          if (MappedChunk.start(index) < to
-              && MappedChunk.start(index) + MappedChunk.BYTES > from) {
-            pieces.add(piece);
-          }
-        });
+    mapped.forEach((index, piece) -> {
+      if (MappedChunk.start(index) < to && MappedChunk.start(index) + MappedChunk.BYTES > from) {
+        pieces.add(piece);
+      }
+    });
     return pieces;
   }
 

@@ -80,11 +80,10 @@ public final class RegionRole {
 
   /** From PRIMARY to SOLE. The caller holds the order of changes, and the layout has no backups. */
   public void endBackups() {
-    ifAlive(
-        () -> {
-          become(Role.SOLE);
-          lock.allowChanges(null);
-        });
+    ifAlive(() -> {
+      become(Role.SOLE);
+      lock.allowChanges(null);
+    });
   }
 
   /**
@@ -112,12 +111,11 @@ public final class RegionRole {
    * @param mayChange as in {@link #beginBackups}; null: the region has no backups
    */
   public void resume(@Nullable BooleanSupplier mayChange) {
-    ifAlive(
-        () -> {
-          slot.sizeWord().beginEpoch(Long.MAX_VALUE, false);
-          lock.allowChanges(mayChange);
-          become(mayChange == null ? Role.SOLE : Role.PRIMARY);
-        });
+    ifAlive(() -> {
+      slot.sizeWord().beginEpoch(Long.MAX_VALUE, false);
+      lock.allowChanges(mayChange);
+      become(mayChange == null ? Role.SOLE : Role.PRIMARY);
+    });
   }
 
   /**
@@ -125,12 +123,11 @@ public final class RegionRole {
    * is not given to the kernel.
    */
   public void wantBackups(boolean now) {
-    ifAlive(
-        () -> {
-          if (now != slot.wantsCopies()) {
-            slot.setWantsCopies(now);
-          }
-        });
+    ifAlive(() -> {
+      if (now != slot.wantsCopies()) {
+        slot.setWantsCopies(now);
+      }
+    });
   }
 
   private void ifAlive(Runnable change) {

@@ -133,10 +133,9 @@ public final class RegionShape {
   }
 
   public void allocate(FallocateMode mode, long offset, long length) {
-    lentSlot.freeing(
-        () -> {
-          Boolean unused = lentSlot.withAllowance(() -> tryAllocate(mode, offset, length));
-        });
+    lentSlot.freeing(() -> {
+      Boolean _ = lentSlot.withAllowance(() -> tryAllocate(mode, offset, length));
+    });
   }
 
   private boolean tryAllocate(FallocateMode mode, long offset, long length) {

@@ -189,11 +189,10 @@ public final class Staging implements AutoCloseable {
     synchronized (this) {
       long heldNanos = bytes + wantedBytes > mostBytes ? HELD_NANOS : LONG_HELD_NANOS;
       held.values()
-          .removeIf(
-              stage -> {
-                boolean late = now - stage.sinceNanos() > heldNanos;
-                return late && expired.add(stage);
-              });
+          .removeIf(stage -> {
+            boolean late = now - stage.sinceNanos() > heldNanos;
+            return late && expired.add(stage);
+          });
     }
     expired.forEach(stage -> free(stage.memory()));
   }

@@ -98,11 +98,10 @@ final class AgentLink {
     String line = Json.write(new AgentCall.Request(id, call.name(), request)) + "\n";
     CompletableFuture<R> answer =
         ready
-            .thenCompose(
-                unused -> {
-                  write(out -> out.write(line.getBytes(StandardCharsets.UTF_8)));
-                  return reply;
-                })
+            .thenCompose(_ -> {
+              write(out -> out.write(line.getBytes(StandardCharsets.UTF_8)));
+              return reply;
+            })
             .thenApply(body -> Json.convert(body, call.reply()));
     if (end.isDone()) {
       failCalls();
@@ -112,12 +111,11 @@ final class AgentLink {
 
   /** Gives the reason if the connection ends without the agent's goodbye. */
   void whenBroken(Consumer<String> action) {
-    var unused =
-        end.exceptionally(
-            failure -> {
-              action.accept(String.valueOf(failure.getMessage()));
-              return "";
-            });
+    var _ =
+        end.exceptionally(failure -> {
+          action.accept(String.valueOf(failure.getMessage()));
+          return "";
+        });
   }
 
   boolean hasEnded() {
@@ -145,15 +143,14 @@ final class AgentLink {
   }
 
   private void write(Output output) {
-    writer.execute(
-        () -> {
-          try {
-            output.to(process.getOutputStream());
-            process.getOutputStream().flush();
-          } catch (IOException e) {
-            closeInput(); // the reader reports the end
-          }
-        });
+    writer.execute(() -> {
+      try {
+        output.to(process.getOutputStream());
+        process.getOutputStream().flush();
+      } catch (IOException e) {
+        closeInput(); // the reader reports the end
+      }
+    });
   }
 
   private void closeInput() {
@@ -196,9 +193,8 @@ final class AgentLink {
 
   private void failCalls() {
     Throwable reason =
-        end.handle(
-                (said, failure) ->
-                    failure == null ? new CommandException("its agent has ended") : failure)
+        end.handle((said, failure) ->
+                failure == null ? new CommandException("its agent has ended") : failure)
             .join();
     calls.values().forEach(call -> call.completeExceptionally(reason));
   }
@@ -267,7 +263,7 @@ final class AgentLink {
     if (!ready.isDone() && sentBytes() == 0) {
       abort();
     }
-    return hasAnswered() ? end : end.exceptionally(unused -> "");
+    return hasAnswered() ? end : end.exceptionally(_ -> "");
   }
 
   private boolean hasAnswered() {

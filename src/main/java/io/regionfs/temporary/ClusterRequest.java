@@ -50,7 +50,7 @@ public record ClusterRequest(
     if (mounts.memory != null) {
       UserInput.memory(mounts.memory, () -> 1L << 40);
     }
-    var unused = RdmaOptions.of(mounts.options).request(links.fabric);
+    var _ = RdmaOptions.of(mounts.options).request(links.fabric);
     if (replicas != null && replicas != 1 && replicas != REPLICAS) {
       throw new IllegalArgumentException("--meta-replicas takes 1 or 3");
     }
@@ -91,10 +91,8 @@ public record ClusterRequest(
     }
     if (links.network.isPresent()
         && addresses.stream()
-            .noneMatch(
-                one ->
-                    one.ip().equals(member.ip())
-                        && NetworkChoice.matches(links.network.get(), one))) {
+            .noneMatch(one ->
+                one.ip().equals(member.ip()) && NetworkChoice.matches(links.network.get(), one))) {
       found.add("--network");
     }
     long cards =

@@ -65,8 +65,7 @@ public final class CommandProcess {
       var known =
           new AgentCall.Watchdog(
               shell.pid(), Processes.startOf(shell.pid()), jobEnd.mountTime().toMillis());
-      var unused =
-          agents.each("starting the command", plan.hosts(), AgentCall.OUTLAST, host -> known);
+      var _ = agents.each("starting the command", plan.hosts(), AgentCall.OUTLAST, host -> known);
       Optional<SpawnedProcess> process =
           jobEnd.start(
               () -> tree.start(command, inherited.with(variables), Path.of(plan.mountPoint())));

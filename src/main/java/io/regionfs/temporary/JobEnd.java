@@ -171,7 +171,7 @@ public final class JobEnd {
     awaitSlurm(); // a SIGTERM that has just come must count
     if (state.onReady(System.nanoTime())) {
       command = start.run();
-      var unused = command.exitCode().thenRun(this::wake);
+      var _ = command.exitCode().thenRun(this::wake);
       return Optional.of(command);
     }
     if (!state.isLost()) {
@@ -214,7 +214,7 @@ public final class JobEnd {
    */
   public synchronized void onFinishing(boolean interruptible) {
     state.onFinishing(interruptible, System.nanoTime());
-    boolean unused = Thread.interrupted(); // it was meant for the work before
+    var _ = Thread.interrupted(); // it was meant for the work before
     wake();
   }
 

@@ -38,14 +38,11 @@ public final class JobMount implements RemoteMount {
   private JobMount(Map<String, List<String>> hostsByJob, String wanted) {
     this.jobs = List.copyOf(hostsByJob.keySet());
     this.wanted = wanted;
-    hostsByJob.forEach(
-        (job, hosts) ->
-            hosts.stream()
-                .limit(HOSTS_OF_A_JOB)
-                .forEach(
-                    host ->
-                        places.put(
-                            job + "/" + host, new Launcher.Job(job, List.of(List.of(host))))));
+    hostsByJob.forEach((job, hosts) ->
+        hosts.stream()
+            .limit(HOSTS_OF_A_JOB)
+            .forEach(host ->
+                places.put(job + "/" + host, new Launcher.Job(job, List.of(List.of(host))))));
   }
 
   /**

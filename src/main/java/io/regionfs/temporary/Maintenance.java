@@ -129,17 +129,15 @@ public final class Maintenance {
     NodeStatus status = member.control().ask(ControlCommand.STATUS);
     long staying =
         status.nodes().stream()
-            .filter(
-                host ->
-                    host.alive()
-                        && !host.drained()
-                        && !host.fabric().isEmpty()
-                        && !host.name().equals(name))
+            .filter(host ->
+                host.alive()
+                    && !host.drained()
+                    && !host.fabric().isEmpty()
+                    && !host.name().equals(name))
             .flatMap(host -> replicaOf(host.name()).stream())
-            .filter(
-                replica ->
-                    status.metadata().replicas().stream()
-                        .anyMatch(one -> one.id() == replica.id() && one.reachable()))
+            .filter(replica ->
+                status.metadata().replicas().stream()
+                    .anyMatch(one -> one.id() == replica.id() && one.reachable()))
             .count();
     String text = risk(name) + ". It cannot move in a cluster of 'run' or of a Slurm job";
     if (2 * staying <= plan.replicas().size()) {

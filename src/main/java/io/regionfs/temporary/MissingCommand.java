@@ -30,23 +30,21 @@ public record MissingCommand(int exitCode, String reason) {
                 .map(directory -> Path.of(directory).resolve(name))
                 .toList();
     if (places.stream()
-        .anyMatch(
-            place ->
-                NativeText.hasReplacedBytes(place.toAbsolutePath().toString())
-                    || mayAppear(place.toAbsolutePath(), mountPoint)
-                    || (Files.isRegularFile(place) && Files.isExecutable(place)))) {
+        .anyMatch(place ->
+            NativeText.hasReplacedBytes(place.toAbsolutePath().toString())
+                || mayAppear(place.toAbsolutePath(), mountPoint)
+                || (Files.isRegularFile(place) && Files.isExecutable(place)))) {
       return Optional.empty();
     }
     return Optional.of(
         places.stream()
             .filter(Files::exists)
             .findFirst()
-            .map(
-                place ->
-                    new MissingCommand(
-                        NOT_EXECUTABLE,
-                        place
-                            + " cannot be executed: make it a program with 'chmod +x', or name its interpreter first"))
+            .map(place ->
+                new MissingCommand(
+                    NOT_EXECUTABLE,
+                    place
+                        + " cannot be executed: make it a program with 'chmod +x', or name its interpreter first"))
             .orElse(
                 new MissingCommand(
                     NOT_FOUND,

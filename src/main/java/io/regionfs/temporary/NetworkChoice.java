@@ -100,9 +100,8 @@ record NetworkChoice(Map<String, HostAddress> addresses, boolean rdma) {
       Comparator<HostAddress> order,
       boolean rdma) {
     Map<String, HostAddress> chosen = new LinkedHashMap<>();
-    hosts.forEach(
-        (host, all) ->
-            all.stream().filter(usable).min(order).ifPresent(one -> chosen.put(host, one)));
+    hosts.forEach((host, all) ->
+        all.stream().filter(usable).min(order).ifPresent(one -> chosen.put(host, one)));
     return chosen.size() == hosts.size()
         ? Optional.of(new NetworkChoice(chosen, rdma))
         : Optional.empty();

@@ -52,7 +52,7 @@ record NetworkSearch(Agents agents, ClusterRequest options, Optional<ClusterPlan
     List<NetworkChoice> failed = new ArrayList<>();
     for (NetworkChoice choice : NetworkChoice.candidates(usable(hosts, wish), wish)) {
       if (!failed.isEmpty()) {
-        reportFailure(failed.get(failed.size() - 1), failures);
+        reportFailure(failed.getLast(), failures);
       }
       List<NetworkChoice> offered = furtherLinks(choice, hosts, failed);
       boolean takesAll = !choice.rdma() || options.links().allCards() || running.isPresent();
@@ -86,10 +86,8 @@ record NetworkSearch(Agents agents, ClusterRequest options, Optional<ClusterPlan
   private List<NetworkChoice> furtherLinks(
       NetworkChoice first, Map<String, AgentCall.Examined> hosts, List<NetworkChoice> failed) {
     Map<String, List<HostAddress>> allowed = new LinkedHashMap<>();
-    hosts.forEach(
-        (host, examined) ->
-            allowed.put(
-                host, examined.addresses().stream().filter(one -> mayAdd(host, one)).toList()));
+    hosts.forEach((host, examined) ->
+        allowed.put(host, examined.addresses().stream().filter(one -> mayAdd(host, one)).toList()));
     return running
         .map(plan -> FurtherLinks.ofMembers(first, allowed, plan))
         .orElseGet(
@@ -156,35 +154,33 @@ record NetworkSearch(Agents agents, ClusterRequest options, Optional<ClusterPlan
   private Map<String, List<HostAddress>> usable(Map<String, AgentCall.Examined> hosts, Wish wish) {
     Map<String, List<HostAddress>> usable = new LinkedHashMap<>();
     Map<String, String> failures = new LinkedHashMap<>();
-    hosts.forEach(
-        (host, examined) -> {
-          Optional<String> kept =
-              running.flatMap(plan -> plan.member(host)).map(ClusterPlan.Member::ip);
-          Optional<String> wanted =
-              kept.map(ip -> ip + (ip.contains(":") ? "/128" : "/32")).or(options.links()::network);
-          List<HostAddress> addresses =
-              examined.addresses().stream()
-                  .filter(
-                      one ->
-                          wanted.map(network -> NetworkChoice.matches(network, one)).orElse(true))
-                  .toList();
-          usable.put(host, addresses);
-          if (addresses.isEmpty()) {
-            failures.put(
-                host,
-                "has no address in %s, only %s: choose another --network"
-                    .formatted(wanted.orElse(""), text(examined)));
-          } else if (wish == Wish.VERBS && addresses.stream().noneMatch(HostAddress::rdma)) {
-            failures.put(
-                host,
-                "has no RDMA device that can be used%s: see 'regionfs doctor' there, or start the cluster with --fabric soft"
-                    .formatted(
-                        examined.unusable().stream()
-                            .findFirst()
-                            .map(card -> " (" + card.device() + ": " + card.reason() + ")")
-                            .orElse("")));
-          }
-        });
+    hosts.forEach((host, examined) -> {
+      Optional<String> kept =
+          running.flatMap(plan -> plan.member(host)).map(ClusterPlan.Member::ip);
+      Optional<String> wanted =
+          kept.map(ip -> ip + (ip.contains(":") ? "/128" : "/32")).or(options.links()::network);
+      List<HostAddress> addresses =
+          examined.addresses().stream()
+              .filter(
+                  one -> wanted.map(network -> NetworkChoice.matches(network, one)).orElse(true))
+              .toList();
+      usable.put(host, addresses);
+      if (addresses.isEmpty()) {
+        failures.put(
+            host,
+            "has no address in %s, only %s: choose another --network"
+                .formatted(wanted.orElse(""), text(examined)));
+      } else if (wish == Wish.VERBS && addresses.stream().noneMatch(HostAddress::rdma)) {
+        failures.put(
+            host,
+            "has no RDMA device that can be used%s: see 'regionfs doctor' there, or start the cluster with --fabric soft"
+                .formatted(
+                    examined.unusable().stream()
+                        .findFirst()
+                        .map(card -> " (" + card.device() + ": " + card.reason() + ")")
+                        .orElse("")));
+      }
+    });
     agents.check(failures);
     return usable;
   }

@@ -80,9 +80,8 @@ final class RemainingHosts {
     Map<String, String> refusals = new LinkedHashMap<>();
     results
         .failures()
-        .forEach(
-            (host, reason) ->
-                (results.silent().contains(host) ? lost : refusals).put(host, reason));
+        .forEach((host, reason) ->
+            (results.silent().contains(host) ? lost : refusals).put(host, reason));
     hosts.removeAll(lost.keySet());
     return new Agents.Results<>(results.replies(), refusals);
   }

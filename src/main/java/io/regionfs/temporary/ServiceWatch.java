@@ -59,7 +59,7 @@ public final class ServiceWatch implements AutoCloseable {
   }
 
   private void watch(Consumer<String> onLoss) {
-    List<String> hosts = plan.replicas().stream().map(ClusterPlan.Replica::host).toList();
+    List<String> hosts = plan.replicaHosts();
     try {
       for (int round = 0; !closed.await(PAUSE.toMillis(), TimeUnit.MILLISECONDS); round++) {
         List<String> gone = hosts.stream().filter(this::isGone).toList();
@@ -78,7 +78,7 @@ public final class ServiceWatch implements AutoCloseable {
   }
 
   private static void removeMount(AgentLink link) {
-    var unused = link.call(AgentCall.REMOVE, Agents.NOTHING); // the agent's goodbye has failures
+    var _ = link.call(AgentCall.REMOVE, Agents.NOTHING); // the agent's goodbye has failures
   }
 
   /** Goes by the answer to the last round's question. */

@@ -133,7 +133,7 @@ public final class StageOut {
     addLostHosts();
     if (!failures.isEmpty()) {
       failures.subList(0, failures.size() - 1).forEach(agents.reporter()::say);
-      throw new CommandException(failures.get(failures.size() - 1));
+      throw new CommandException(failures.getLast());
     }
   }
 
@@ -312,13 +312,12 @@ public final class StageOut {
       AgentCall.Tree tree, List<AgentCall.Item> files, Set<String> changed) {
     Set<String> needed = new HashSet<>(Set.of("."));
     Stream.concat(changed.stream(), namesOf(files).map(TreeCopy::parent))
-        .forEach(
-            directory -> {
-              String name = directory;
-              while (needed.add(name)) {
-                name = TreeCopy.parent(name);
-              }
-            });
+        .forEach(directory -> {
+          String name = directory;
+          while (needed.add(name)) {
+            name = TreeCopy.parent(name);
+          }
+        });
     return tree.directories().stream().filter(needed::contains).toList();
   }
 

@@ -207,7 +207,7 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
 
   /** The record of the input lives as long as the metadata does. */
   static List<String> hostsWithInput(ClusterPlan plan) {
-    return plan.replicas().stream().map(ClusterPlan.Replica::host).toList();
+    return plan.replicaHosts();
   }
 
   static String amount(List<AgentCall.Item> files, long directories) {

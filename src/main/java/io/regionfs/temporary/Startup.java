@@ -309,14 +309,13 @@ public final class Startup {
     List<ClusterPlan.Replica> replicas =
         wanted.stream()
             .limit(options.replicas(wanted.size()))
-            .map(
-                host ->
-                    new ClusterPlan.Replica(
-                        wanted.indexOf(host) + 1,
-                        host,
-                        ClusterPlan.socket(
-                            network.choice().ipOf(host), network.portsOf(host).replica()),
-                        false))
+            .map(host ->
+                new ClusterPlan.Replica(
+                    wanted.indexOf(host) + 1,
+                    host,
+                    ClusterPlan.socket(
+                        network.choice().ipOf(host), network.portsOf(host).replica()),
+                    false))
             .toList();
     return new ClusterPlan(
         UUID.randomUUID().toString(),

@@ -58,14 +58,13 @@ public final class StepNamespaces {
     return inStep(job, host, "readlink /proc/self/ns/mnt").stream()
         .filter(line -> line.startsWith("mnt:"))
         .findFirst()
-        .map(
-            other ->
-                other.equals(own)
-                    ? Finding.ok("slurm", "the steps of this job share their mounts")
-                    : Finding.warn(
-                        "slurm",
-                        "each step has a mount namespace of its own, and may not see the mount of 'run'",
-                        CURE));
+        .map(other ->
+            other.equals(own)
+                ? Finding.ok("slurm", "the steps of this job share their mounts")
+                : Finding.warn(
+                    "slurm",
+                    "each step has a mount namespace of its own, and may not see the mount of 'run'",
+                    CURE));
   }
 
   private static List<String> inStep(Launcher.Job job, String host, String script)

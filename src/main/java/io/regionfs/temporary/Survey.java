@@ -60,7 +60,7 @@ public record Survey(Map<String, AgentCall.Found> found, Map<String, String> unr
       String awaited = busy.get();
       List<String> later =
           found.keySet().stream().filter(host -> host.compareTo(awaited) > 0).toList();
-      var unused = agents.each(WAITING, later, AgentCall.UNLOCK, host -> Agents.NOTHING);
+      var _ = agents.each(WAITING, later, AgentCall.UNLOCK, host -> Agents.NOTHING);
       awaitHost(agents, awaited);
       add(agents.each(WAITING, later, AgentCall.LOCK, host -> Agents.NOTHING));
     }
@@ -154,10 +154,9 @@ public record Survey(Map<String, AgentCall.Found> found, Map<String, String> unr
     long lost =
         plan.replicas().stream()
             .map(ClusterPlan.Replica::host)
-            .filter(
-                host ->
-                    Stream.ofNullable(found.get(host))
-                        .anyMatch(one -> !one.hasReplica() || !members.contains(host)))
+            .filter(host ->
+                Stream.ofNullable(found.get(host))
+                    .anyMatch(one -> !one.hasReplica() || !members.contains(host)))
             .count();
     return 2 * lost > plan.replicas().size();
   }

@@ -24,11 +24,10 @@ final class Termination {
     for (ProcessHandle one : chosen) {
       Optional<String> program = one.info().command().filter(SHELL.asMatchPredicate().negate());
       one.parent()
-          .filter(
-              parent ->
-                  chosen.contains(parent)
-                      && program.isPresent()
-                      && program.equals(parent.info().command()))
+          .filter(parent ->
+              chosen.contains(parent)
+                  && program.isPresent()
+                  && program.equals(parent.info().command()))
           .ifPresent(parent -> workers.put(one, parent));
     }
     chosen.stream().filter(Predicate.not(workers::containsKey)).forEach(ProcessHandle::destroy);

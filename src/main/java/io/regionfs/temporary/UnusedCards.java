@@ -27,24 +27,22 @@ final class UnusedCards {
       Map<String, AgentCall.Examined> hosts, NetworkChoice choice, List<NetworkChoice> tried) {
     Map<String, List<Unusable>> cards = new LinkedHashMap<>();
     Map<String, Set<String>> owners = new LinkedHashMap<>();
-    hosts.forEach(
-        (host, examined) -> {
-          for (Unusable card : cardsOf(host, examined, choice, tried)) {
-            if (isBetter(card.megabits(), choice)) {
-              cards.computeIfAbsent(card.reason(), any -> new ArrayList<>()).add(card);
-              owners.computeIfAbsent(card.reason(), any -> new LinkedHashSet<>()).add(host);
-            }
-          }
-        });
+    hosts.forEach((host, examined) -> {
+      for (Unusable card : cardsOf(host, examined, choice, tried)) {
+        if (isBetter(card.megabits(), choice)) {
+          cards.computeIfAbsent(card.reason(), any -> new ArrayList<>()).add(card);
+          owners.computeIfAbsent(card.reason(), any -> new LinkedHashSet<>()).add(host);
+        }
+      }
+    });
     String text =
         cards.entrySet().stream()
             .limit(MOST_REASONS)
-            .map(
-                one -> {
-                  Set<String> some = owners.getOrDefault(one.getKey(), Set.of());
-                  String where = some.size() == hosts.size() ? "" : " of " + Reporter.some(some);
-                  return names(one.getValue()) + where + ": " + one.getKey();
-                })
+            .map(one -> {
+              Set<String> some = owners.getOrDefault(one.getKey(), Set.of());
+              String where = some.size() == hosts.size() ? "" : " of " + Reporter.some(some);
+              return names(one.getValue()) + where + ": " + one.getKey();
+            })
             .collect(Collectors.joining(". Also "));
     return text.isEmpty() ? Optional.empty() : Optional.of("not using " + text);
   }

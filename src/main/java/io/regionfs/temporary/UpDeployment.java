@@ -31,12 +31,11 @@ public record UpDeployment(Path state, Deployment byHand, AtomicReference<Cluste
   public static Optional<UpDeployment> of(Path state) {
     // The host of up knows the mount point only as it was typed, with its symbolic links.
     return planOf(state)
-        .map(
-            plan ->
-                new UpDeployment(
-                    state,
-                    new ManualDeployment(Path.of(plan.mountPoint())),
-                    new AtomicReference<>(plan)));
+        .map(plan ->
+            new UpDeployment(
+                state,
+                new ManualDeployment(Path.of(plan.mountPoint())),
+                new AtomicReference<>(plan)));
   }
 
   static Optional<ClusterPlan> planOf(Path state) {
@@ -85,10 +84,8 @@ public record UpDeployment(Path state, Deployment byHand, AtomicReference<Cluste
   @Override
   public Remedy startHost(String name) {
     return planOf(state)
-        .flatMap(
-            plan ->
-                plan.hostNamed(name)
-                    .map(host -> up(plan, "to start its node again", List.of(host))))
+        .flatMap(plan ->
+            plan.hostNamed(name).map(host -> up(plan, "to start its node again", List.of(host))))
         .orElseGet(() -> byHand.startHost(name));
   }
 

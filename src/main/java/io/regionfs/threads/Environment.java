@@ -58,7 +58,7 @@ public interface Environment {
   boolean await(CompletableFuture<?> future, Duration most) throws InterruptedException;
 
   default void await(CompletableFuture<?> future) throws InterruptedException {
-    boolean unused = await(future, Duration.ofNanos(Long.MAX_VALUE));
+    var _ = await(future, Duration.ofNanos(Long.MAX_VALUE));
   }
 
   /** As {@link #await}. An interrupt stays set, and does not end the wait. */
@@ -74,7 +74,7 @@ public interface Environment {
   }
 
   default void sleep(Duration time) throws InterruptedException {
-    boolean unused = await(new CompletableFuture<>(), time);
+    var _ = await(new CompletableFuture<>(), time);
   }
 
   /** As {@link #sleep(Duration)}, but an interrupt is cleared and thrown as this failure. */
@@ -91,7 +91,7 @@ public interface Environment {
       CompletableFuture<T> future, Duration delay, T value) {
     if (!future.isDone()) {
       Timer timer = schedule(delay, () -> future.complete(value));
-      var unused = future.whenComplete((result, failure) -> timer.cancel());
+      var _ = future.whenComplete((result, failure) -> timer.cancel());
     }
     return future;
   }

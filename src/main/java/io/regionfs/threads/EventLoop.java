@@ -65,12 +65,11 @@ public final class EventLoop implements Executor {
 
   /** As {@link #call}. */
   public void run(Runnable event) {
-    boolean unused =
-        call(
-            () -> {
-              event.run();
-              return true;
-            });
+    boolean _ =
+        call(() -> {
+          event.run();
+          return true;
+        });
   }
 
   /**

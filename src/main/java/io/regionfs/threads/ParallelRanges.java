@@ -120,7 +120,7 @@ public final class ParallelRanges {
     helpers.release();
     synchronized (this) {
       helping.remove(Thread.currentThread());
-      boolean unused = Thread.interrupted(); // the thread goes back to its pool
+      var _ = Thread.interrupted(); // the thread goes back to its pool
       notifyAll();
     }
   }

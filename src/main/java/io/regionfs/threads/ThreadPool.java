@@ -130,7 +130,7 @@ public final class ThreadPool implements Executor, AutoCloseable {
     if (paused) {
       return;
     }
-    var unused = clock.schedule(PAUSE, this::resume);
+    var _ = clock.schedule(PAUSE, this::resume);
     paused = true;
     if (clock.nanos() - nextWarningNanos >= 0) {
       nextWarningNanos = clock.nanos() + WARNING_NANOS;
@@ -180,7 +180,7 @@ public final class ThreadPool implements Executor, AutoCloseable {
   public synchronized void close() {
     closed = true;
     while (!idle.isEmpty()) {
-      var unused = give(() -> {}, 0, true);
+      var _ = give(() -> {}, 0, true);
     }
   }
 

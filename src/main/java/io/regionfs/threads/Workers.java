@@ -114,7 +114,7 @@ public final class Workers implements Executor, AutoCloseable {
   /** Null: the thread is not one of these any more. */
   private synchronized @Nullable Runnable next(Thread self) {
     working.remove(self);
-    boolean unused = Thread.interrupted(); // it was meant for the last task
+    var _ = Thread.interrupted(); // it was meant for the last task
     Runnable task = waiting.poll();
     if (task != null) {
       working.add(self);
@@ -131,7 +131,7 @@ public final class Workers implements Executor, AutoCloseable {
   /** Drops the tasks that have not begun, and interrupts the others. Does not wait. */
   @Override
   public void close() {
-    var unused = abort();
+    var _ = abort();
   }
 
   /** As {@link #close}. Returns the dropped tasks. */

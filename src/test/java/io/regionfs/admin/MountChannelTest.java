@@ -13,11 +13,10 @@ import org.junit.jupiter.api.Test;
 class MountChannelTest {
   private final AtomicInteger commands = new AtomicInteger();
   private final MountChannel echo =
-      new MountChannel(
-          (line, sender) -> {
-            commands.incrementAndGet();
-            return CompletableFuture.completedFuture(line);
-          });
+      new MountChannel((line, sender) -> {
+        commands.incrementAndGet();
+        return CompletableFuture.completedFuture(line);
+      });
 
   private byte[] answer(String name) {
     return echo.answer(name, InodeId.ROOT, 1);

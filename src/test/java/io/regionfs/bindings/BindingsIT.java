@@ -58,7 +58,8 @@ class BindingsIT extends CommonCluster {
         """
         export PYTHONDONTWRITEBYTECODE=1
         python3 -m pip install --no-index --target "$1" "$0" && cd "$1" && test -e regionfs/py.typed &&
-          python3 -c 'from regionfs import Word'""";
+          python3 -c 'from regionfs import Word'\
+        """;
     cluster.shell.run("sh", "-c", script, Bindings.PYTHON, target).succeeded();
   }
 

@@ -29,7 +29,7 @@ class BucketTest {
   @BeforeAll
   void start(@TempDir Path directory) throws IOException {
     server = S3Server.startWithTls(directory);
-    var unused = server.createBucket("data");
+    var _ = server.createBucket("data");
     bucket = server.open("s3://data/pre fix");
   }
 

@@ -25,7 +25,7 @@ class EventLoopsTest {
 
   @AfterEach
   void close() {
-    var unused = loops.shutdownGracefully();
+    var _ = loops.shutdownGracefully();
   }
 
   private Set<Thread> servingThreads() throws Exception {

@@ -111,7 +111,7 @@ public final class S3Server implements AutoCloseable {
   /** Returns a client, which closes with the server. */
   public Bucket createBucket(String name) throws IOException {
     Bucket bucket = open("s3://" + name);
-    var unused =
+    var _ =
         bucket.call("", (client, watched) -> client.createBucket(create -> create.bucket(name)));
     return bucket;
   }
@@ -163,7 +163,7 @@ public final class S3Server implements AutoCloseable {
             .redirectOutput(directory.resolve("log").toFile())
             .start();
     try {
-      var unused = open("s3://any").call("", (client, watched) -> client.listBuckets());
+      var _ = open("s3://any").call("", (client, watched) -> client.listBuckets());
     } catch (IOException e) {
       kill();
       throw new IOException(Files.readString(directory.resolve("log")), e);

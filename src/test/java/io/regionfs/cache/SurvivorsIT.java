@@ -66,12 +66,11 @@ class SurvivorsIT {
         String memory = on(cluster, 2, "stat -c %i $M/*/cached/0*");
 
         cluster.cluster("power-off", 1).succeeded();
-        awaitPassed(
-            () ->
-                on(
-                    cluster,
-                    2,
-                    "$R region cached | grep host-2; test -z $(find $M/*/cached -name '0*')"));
+        awaitPassed(() ->
+            on(
+                cluster,
+                2,
+                "$R region cached | grep host-2; test -z $(find $M/*/cached -name '0*')"));
         assertThat(on(cluster, 2, "stat -c %i $M/*/0*")).as("the same file").isEqualTo(memory);
         on(cluster, 2, "seq 1000000 | cmp - cached");
         Files.createFile(end);

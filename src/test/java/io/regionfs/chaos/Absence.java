@@ -13,12 +13,11 @@ record Absence(int host, long begin, long end) {
    */
   List<Call> ofOpenFiles(List<Call> calls) {
     return calls.stream()
-        .map(
-            call ->
-                isExcused(call)
-                    ? new Call(
-                        host, call.start(), call.end(), call.request(), call.outcome(), List.of())
-                    : call)
+        .map(call ->
+            isExcused(call)
+                ? new Call(
+                    host, call.start(), call.end(), call.request(), call.outcome(), List.of())
+                : call)
         .toList();
   }
 

@@ -69,7 +69,7 @@ final class AppendCheck implements Check {
         beginnings.add(record(call).substring(0, written));
       }
     }
-    beginnings.sort(Comparator.comparing(String::length).reversed());
+    beginnings.sort(Comparator.comparingInt(String::length).reversed());
     return beginnings;
   }
 

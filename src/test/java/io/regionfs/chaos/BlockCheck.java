@@ -51,19 +51,18 @@ final class BlockCheck implements Check {
         byBlock.computeIfAbsent(call.argument(1), b -> new ArrayList<>()).add(call);
       }
     }
-    byBlock.forEach(
-        (block, its) -> {
-          Known newest = goingBack(its, findings);
-          if (blocks == null) {
-            return;
-          }
-          int at = Math.toIntExact(block * spacing);
-          long there = at + Integer.BYTES <= blocks.limit() ? blocks.getInt(at) : -1;
-          if (there < newest.version) {
-            findings.add(
-                "block " + block + " has version " + there + " in the end, after " + newest.call);
-          }
-        });
+    byBlock.forEach((block, its) -> {
+      Known newest = goingBack(its, findings);
+      if (blocks == null) {
+        return;
+      }
+      int at = Math.toIntExact(block * spacing);
+      long there = at + Integer.BYTES <= blocks.limit() ? blocks.getInt(at) : -1;
+      if (there < newest.version) {
+        findings.add(
+            "block " + block + " has version " + there + " in the end, after " + newest.call);
+      }
+    });
     return findings;
   }
 

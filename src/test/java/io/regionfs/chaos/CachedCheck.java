@@ -50,17 +50,16 @@ final class CachedCheck implements Check {
     List<String> listed = new String(left, StandardCharsets.UTF_8).lines().toList();
     Call end = new Call(0, Long.MAX_VALUE, Long.MAX_VALUE, List.of(), Call.Outcome.DONE, List.of());
     changes(calls)
-        .forEach(
-            (name, its) -> {
-              List<Call> naming = possible(its, end);
-              boolean right =
-                  listed.contains(name)
-                      ? naming.stream().anyMatch(call -> call.is("replace"))
-                      : mayHave(naming, end, NONE);
-              if (!name.contains(" ") && !right) {
-                findings.add(name + " is listed wrongly in the end, after " + naming);
-              }
-            });
+        .forEach((name, its) -> {
+          List<Call> naming = possible(its, end);
+          boolean right =
+              listed.contains(name)
+                  ? naming.stream().anyMatch(call -> call.is("replace"))
+                  : mayHave(naming, end, NONE);
+          if (!name.contains(" ") && !right) {
+            findings.add(name + " is listed wrongly in the end, after " + naming);
+          }
+        });
     return findings;
   }
 

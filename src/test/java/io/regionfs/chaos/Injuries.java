@@ -59,10 +59,8 @@ final class Injuries {
       } finally {
         faults.stream()
             .filter(Fault::silencesHost)
-            .forEach(
-                fault ->
-                    round.add(
-                        new Absence(Integer.parseInt(fault.target()), begin, System.nanoTime())));
+            .forEach(fault ->
+                round.add(new Absence(Integer.parseInt(fault.target()), begin, System.nanoTime())));
       }
     }
   }

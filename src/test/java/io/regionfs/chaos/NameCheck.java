@@ -72,12 +72,7 @@ final class NameCheck implements Check {
         || !places.contains(atFirst ? name : moved ? "moved-" + name : NOWHERE)) {
       findings.add(
           "%s is%s there, and moved-%s is%s, after %s"
-              .formatted(
-                  name,
-                  atFirst ? "" : " not",
-                  name,
-                  moved ? "" : " not",
-                  calls.get(calls.size() - 1)));
+              .formatted(name, atFirst ? "" : " not", name, moved ? "" : " not", calls.getLast()));
     }
   }
 }

@@ -68,10 +68,9 @@ final class OriginCheck implements Check {
         if (!version.equals("0") && !written.contains(name + " " + version)) {
           findings.add("no version of the origin: " + call);
         } else if (reads.getOrDefault(name, List.of()).stream()
-            .anyMatch(
-                other ->
-                    other.end() <= call.start()
-                        && Long.parseLong(other.answer().get(0)) > Long.parseLong(version))) {
+            .anyMatch(other ->
+                other.end() <= call.start()
+                    && Long.parseLong(other.answer().get(0)) > Long.parseLong(version))) {
           findings.add("an older version than before: " + call);
         }
       }
@@ -96,12 +95,11 @@ final class OriginCheck implements Check {
     calls.stream()
         .filter(call -> call.is("replace"))
         .forEach(call -> last.put(call.request().get(1), call));
-    last.forEach(
-        (name, call) -> {
-          if (call.isDone() && !lines.contains(line(name, call.argument(2)))) {
-            findings.add("not taken over by a refresh: " + call);
-          }
-        });
+    last.forEach((name, call) -> {
+      if (call.isDone() && !lines.contains(line(name, call.argument(2)))) {
+        findings.add("not taken over by a refresh: " + call);
+      }
+    });
     return findings;
   }
 }

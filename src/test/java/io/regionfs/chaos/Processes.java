@@ -98,26 +98,25 @@ final class Processes {
         throw new TimeoutException(
             "no process like host " + now.host + " has answered at the start");
       }
-      now.amounts.forEach(
-          (column, amount) -> {
-            if (column.equals(EXPOSURES)) {
-              if (amount > 0) {
-                growth.add("host %s: %d exposures outlive their files".formatted(now.host, amount));
-              }
-              return;
-            }
-            long most =
-                before.stream()
-                    .filter(then -> then.isReplica() == now.isReplica())
-                    .mapToLong(then -> then.amounts.getOrDefault(column, 0L))
-                    .max()
-                    .orElse(0);
-            if (amount > most + SLACK.getOrDefault(column, 0L)) {
-              growth.add(
-                  "host %s: %s are %d, and were at most %d at the start"
-                      .formatted(now.host, column, amount, most));
-            }
-          });
+      now.amounts.forEach((column, amount) -> {
+        if (column.equals(EXPOSURES)) {
+          if (amount > 0) {
+            growth.add("host %s: %d exposures outlive their files".formatted(now.host, amount));
+          }
+          return;
+        }
+        long most =
+            before.stream()
+                .filter(then -> then.isReplica() == now.isReplica())
+                .mapToLong(then -> then.amounts.getOrDefault(column, 0L))
+                .max()
+                .orElse(0);
+        if (amount > most + SLACK.getOrDefault(column, 0L)) {
+          growth.add(
+              "host %s: %s are %d, and were at most %d at the start"
+                  .formatted(now.host, column, amount, most));
+        }
+      });
     }
     return growth;
   }
@@ -127,7 +126,7 @@ final class Processes {
     for (String host : hosts) {
       Commands.Result pid = commands.cluster("pid", host);
       if (pid.isDone()) {
-        var unused = commands.run(MINUTE, "jcmd", pid.text(), "System.trim_native_heap");
+        var _ = commands.run(MINUTE, "jcmd", pid.text(), "System.trim_native_heap");
       }
     }
   }

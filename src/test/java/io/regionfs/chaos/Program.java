@@ -106,7 +106,7 @@ final class Program {
     if (!reader.isAlive()) {
       return "has ended";
     }
-    return calls.isEmpty() ? "has done nothing" : "got " + calls.get(calls.size() - 1);
+    return calls.isEmpty() ? "has done nothing" : "got " + calls.getLast();
   }
 
   void askForLargeAppend() {

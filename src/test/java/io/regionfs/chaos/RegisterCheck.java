@@ -38,18 +38,17 @@ final class RegisterCheck implements Check {
       values.put(line.substring(0, blank), line.substring(blank + 1));
     }
     List<String> findings = new ArrayList<>();
-    byName.forEach(
-        (name, events) -> {
-          String last = values.getOrDefault(name, NONE);
-          events.add(
-              new Event<>(
-                  Event.NEVER - 2,
-                  Event.NEVER - 1,
-                  value -> value.equals(last) ? value : null,
-                  "in the end: " + last));
-          Linearizability.violation(events, NONE)
-              .ifPresent(why -> findings.add(name + " is not linearizable: " + why));
-        });
+    byName.forEach((name, events) -> {
+      String last = values.getOrDefault(name, NONE);
+      events.add(
+          new Event<>(
+              Event.NEVER - 2,
+              Event.NEVER - 1,
+              value -> value.equals(last) ? value : null,
+              "in the end: " + last));
+      Linearizability.violation(events, NONE)
+          .ifPresent(why -> findings.add(name + " is not linearizable: " + why));
+    });
     return findings;
   }
 

@@ -126,11 +126,10 @@ final class Report {
   synchronized int summary() {
     out.println();
     faults.forEach((text, times) -> out.printf("%4d × %s%n", times, text));
-    tallies.forEach(
-        (text, tally) -> {
-          out.printf(text + ", %d failed", tally.done, tally.failed);
-          out.println(tally.findings == 0 ? "" : ": " + tally.findings + " FAULTS");
-        });
+    tallies.forEach((text, tally) -> {
+      out.printf(text + ", %d failed", tally.done, tally.failed);
+      out.println(tally.findings == 0 ? "" : ": " + tally.findings + " FAULTS");
+    });
     checks.values().forEach(out::println);
     out.printf("After a fault all programs had an answer within %.1f s.%n", seconds(longest));
     if (findings > 0) {

@@ -115,7 +115,8 @@ class OutsidersIT {
                 """
                 as %s regionfs status --json /mnt/r | python3 -c 'import json, sys
                 print(json.load(sys.stdin)["metadata"]["replicas"][0]["address"].split(":")[-1])'
-                ss -Hltn | awk '{ sub(/.*:/, "", $4) } $4 != 22 { print $4 }'"""
+                ss -Hltn | awk '{ sub(/.*:/, "", $4) } $4 != 22 { print $4 }'\
+                """
                     .formatted(owner))
             .replace('\n', ' ');
     for (String host : Set.of("gpu01", "gpu02")) {
@@ -167,14 +168,15 @@ class OutsidersIT {
   void rootsMountForAllUsers() throws Exception {
     on("gpu01", "cd guest; bash $shared/steps.sh start_fstab");
     guest("use_roots_mount");
-    var unused = searchPorts("root");
+    var _ = searchPorts("root");
     String said =
         on(
             "gpu01",
             """
             for command in 'top --json -n 1' 'du --json' 'cache list --json' 'quota list --json'; do
               as colleague regionfs $command /mnt/r || :
-            done""");
+            done\
+            """);
     assertThat(said).contains("data/cache").doesNotContain("patient-4711");
     assertNoLeaks();
   }

@@ -14,11 +14,10 @@ class OutsidersTest {
   private static Stream<String> commandsBelow(CommandLine group) {
     return group.getSubcommands().values().stream()
         .filter(one -> !one.getCommandSpec().usageMessage().hidden())
-        .flatMap(
-            one ->
-                one.getSubcommands().isEmpty()
-                    ? Stream.of(one.getCommandSpec().qualifiedName())
-                    : commandsBelow(one));
+        .flatMap(one ->
+            one.getSubcommands().isEmpty()
+                ? Stream.of(one.getCommandSpec().qualifiedName())
+                : commandsBelow(one));
   }
 
   @Test

@@ -16,8 +16,10 @@ import csi.v1.NodeGrpc;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
 import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.epoll.EpollDomainSocketChannel;
-import io.netty.channel.epoll.EpollEventLoopGroup;
+import io.netty.channel.epoll.EpollIoHandler;
 import io.netty.channel.unix.DomainSocketAddress;
 import io.regionfs.testing.cluster.Shell;
 import java.nio.file.Path;
@@ -27,7 +29,8 @@ import java.util.concurrent.TimeUnit;
 
 /** Calls a driver as the kubelet and the sidecars do. */
 final class CsiClient implements AutoCloseable {
-  private final EpollEventLoopGroup loop = new EpollEventLoopGroup(1);
+  private final EventLoopGroup loop =
+      new MultiThreadIoEventLoopGroup(1, EpollIoHandler.newFactory());
   final ManagedChannel channel;
 
   CsiClient(Path socket) {
@@ -130,6 +133,6 @@ final class CsiClient implements AutoCloseable {
   @Override
   public void close() {
     channel.shutdownNow();
-    var unused = loop.shutdownGracefully(0, 0, TimeUnit.SECONDS);
+    var _ = loop.shutdownGracefully(0, 0, TimeUnit.SECONDS);
   }
 }

@@ -144,6 +144,10 @@ class CsiIT extends SharedCluster {
 
   @Test
   void theKubeletFindsTheDriver() {
+    assertRegistered();
+  }
+
+  private void assertRegistered() {
     assertThat(csi.node().nodeGetInfo(NodeGetInfoRequest.getDefaultInstance()).getNodeId())
         .isEqualTo("alpha");
     try (CsiClient registry =
@@ -174,11 +178,10 @@ class CsiIT extends SharedCluster {
         .contains("No space left", "2+0 records out");
     assertThat(csi.expand("small", 4 * MIB)).isEqualTo(csi.expand("small", MIB)).isEqualTo(4 * MIB);
     sh("dd if=/dev/zero of=pod/g bs=1M count=1; sync pod").succeeded();
-    awaitPassed(
-        () ->
-            assertThat(csi.stats("small", target).getUsageList())
-                .extracting(VolumeUsage::getTotal, VolumeUsage::getUsed)
-                .containsExactly(tuple(4 * MIB, 3 * MIB), tuple(1024L, 2L)));
+    awaitPassed(() ->
+        assertThat(csi.stats("small", target).getUsageList())
+            .extracting(VolumeUsage::getTotal, VolumeUsage::getUsed)
+            .containsExactly(tuple(4 * MIB, 3 * MIB), tuple(1024L, 2L)));
     for (int i = 0; i < 2; i++) {
       csi.unpublish("small", target);
       csi.delete("small");
@@ -245,10 +248,9 @@ class CsiIT extends SharedCluster {
             "home",
             "emptiest");
     csi.create("all", MIB, parameters);
-    parameters.forEach(
-        (key, value) ->
-            assertThat(MountedPath.attribute(mnt.resolve("volumes/all/data"), "regionfs." + key))
-                .isEqualTo(value));
+    parameters.forEach((key, value) ->
+        assertThat(MountedPath.attribute(mnt.resolve("volumes/all/data"), "regionfs." + key))
+            .isEqualTo(value));
     for (String key :
         List.of(
             "replicas", "stripe", "sealed", "evict", "ttl", "home", "origin", "size", "colour")) {
@@ -421,10 +423,9 @@ class CsiIT extends SharedCluster {
     Files.writeString(beta.resolve("volumes/hurt/data/f"), "bytes");
     assertThat(csi.stats("hurt", target).getVolumeCondition().getAbnormal()).isFalse();
     cluster.end(beta);
-    awaitPassed(
-        () ->
-            assertThat(csi.stats("hurt", target).getVolumeCondition().toString())
-                .contains("abnormal: true", "1 file on nodes that are down"));
+    awaitPassed(() ->
+        assertThat(csi.stats("hurt", target).getVolumeCondition().toString())
+            .contains("abnormal: true", "1 file on nodes that are down"));
     Files.delete(target.resolve("f"));
     assertThat(csi.stats("hurt", target).getVolumeCondition().getAbnormal()).isFalse();
   }
@@ -439,7 +440,7 @@ class CsiIT extends SharedCluster {
     await(() -> !Files.getAttribute(socket, "unix:ino").equals(inode));
     earlier.destroy();
     assertThat(earlier.waitFor()).isZero();
-    theKubeletFindsTheDriver();
+    assertRegistered();
   }
 
   private void awaitServedBy(String role) {

@@ -35,11 +35,10 @@ class BlockedListingTest {
 
   BlockedListingTest() throws IOException {
     files.makeFile(closed, Name.of("free"), 0644, CALLER);
-    cluster.network.intercept(
-        (call, responder, next) ->
-            next.handle(
-                call.request(),
-                reply -> responder.reply(withoutHeld(call.request().getQuery(), reply))));
+    cluster.network.intercept((call, responder, next) ->
+        next.handle(
+            call.request(),
+            reply -> responder.reply(withoutHeld(call.request().getQuery(), reply))));
   }
 
   private Reply withoutHeld(Query query, Reply reply) {

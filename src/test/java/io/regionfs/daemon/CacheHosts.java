@@ -47,11 +47,10 @@ abstract class CacheHosts {
 
   void awaitHosts(int hosts) {
     for (NodeHost host : cluster.running()) {
-      cluster.eventually(
-          () ->
-              assertThat(host.metadata().recentNodes())
-                  .hasSize(hosts)
-                  .allMatch(node -> node.capacityBytes() > 0));
+      cluster.eventually(() ->
+          assertThat(host.metadata().recentNodes())
+              .hasSize(hosts)
+              .allMatch(node -> node.capacityBytes() > 0));
     }
   }
 

@@ -73,7 +73,7 @@ class CacheNamesTest {
 
   private void addOptions(TestCache cache, boolean writable, String... excluded) {
     var options = new CacheMessages.Options(cache.top.value(), List.of(excluded), writable, null);
-    var unused = first.caches().addOptions(options);
+    var _ = first.caches().addOptions(options);
   }
 
   private TestCache writable() {

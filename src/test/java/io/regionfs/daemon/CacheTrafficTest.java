@@ -93,11 +93,10 @@ class CacheTrafficTest {
   private void addCache(int hosts, int... sizes) throws IOException {
     cluster.addAll(hosts, HOST_BYTES);
     for (NodeHost host : cluster.running()) {
-      cluster.eventually(
-          () ->
-              assertThat(host.metadata().recentNodes())
-                  .hasSize(hosts)
-                  .allMatch(node -> node.capacityBytes() == HOST_BYTES));
+      cluster.eventually(() ->
+          assertThat(host.metadata().recentNodes())
+              .hasSize(hosts)
+              .allMatch(node -> node.capacityBytes() == HOST_BYTES));
     }
     List<byte[]> contents =
         IntStream.range(0, sizes.length)
@@ -174,16 +173,14 @@ class CacheTrafficTest {
     cluster.inParallel(
         IntStream.range(0, 2)
             .mapToObj(this::host)
-            .<Runnable>map(
-                reader ->
-                    () -> {
-                      for (int i = 0; i < 60; i++) {
-                        step(reader, pattern);
-                        assertThat(fetchedBy(reader)).isLessThanOrEqualTo(bound(reader));
-                        assertThat(reader.cached().status().bytes())
-                            .isLessThanOrEqualTo(HOST_BYTES);
-                      }
-                    })
+            .<Runnable>map(reader ->
+                () -> {
+                  for (int i = 0; i < 60; i++) {
+                    step(reader, pattern);
+                    assertThat(fetchedBy(reader)).isLessThanOrEqualTo(bound(reader));
+                    assertThat(reader.cached().status().bytes()).isLessThanOrEqualTo(HOST_BYTES);
+                  }
+                })
             .toList());
   }
 
@@ -281,15 +278,14 @@ class CacheTrafficTest {
     for (int i = 0; i < 6; i++) {
       NodeHost reader = host(i % 2);
       int killsAt = i == 0 ? random.nextInt(12) : -1;
-      work.add(
-          () -> {
-            for (int n = 0; n < 12; n++) {
-              step(reader, random.nextBoolean() ? Pattern.SHORT_RUNS : Pattern.ANY_RANGES);
-              if (n == killsAt) {
-                host(2).kill();
-              }
-            }
-          });
+      work.add(() -> {
+        for (int n = 0; n < 12; n++) {
+          step(reader, random.nextBoolean() ? Pattern.SHORT_RUNS : Pattern.ANY_RANGES);
+          if (n == killsAt) {
+            host(2).kill();
+          }
+        }
+      });
     }
     cluster.inParallel(work);
     cluster.startAgain(host(2));

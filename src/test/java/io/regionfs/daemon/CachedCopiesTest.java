@@ -76,12 +76,11 @@ class CachedCopiesTest {
     for (int i = 1; i <= 8; i++) {
       NodeHost reader = host(i);
       int first = i * MIB + i;
-      reads.add(
-          () -> {
-            large.checkRead(reader, first, MIB);
-            large.check(reader);
-            small.check(reader);
-          });
+      reads.add(() -> {
+        large.checkRead(reader, first, MIB);
+        large.check(reader);
+        small.check(reader);
+      });
     }
     cluster.inParallel(reads);
 
@@ -286,13 +285,12 @@ class CachedCopiesTest {
     LentMemory lent = host.lent();
     lent.spare()
         .watch()
-        .follow(
-            tmpfs ->
-                new SpareMemory(
-                    bytes
-                        - lent.usedBytes()
-                        - host.cached().all().stream().mapToLong(CachedCopy::presentBytes).sum(),
-                    Duration.ofMillis(50)));
+        .follow(tmpfs ->
+            new SpareMemory(
+                bytes
+                    - lent.usedBytes()
+                    - host.cached().all().stream().mapToLong(CachedCopy::presentBytes).sum(),
+                Duration.ofMillis(50)));
   }
 
   @Test

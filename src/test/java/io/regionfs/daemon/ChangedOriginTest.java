@@ -70,7 +70,7 @@ class ChangedOriginTest extends CacheHosts {
     List<OpenFile> open = new ArrayList<>();
     for (NodeHost host : cluster.running()) { // only the keeper asks the origin for the bytes
       open.add(cache.open(host, "f0"));
-      assertSame(TestCache.read(host, open.get(open.size() - 1)), bytes);
+      assertSame(TestCache.read(host, open.getLast()), bytes);
     }
     evictAll();
     chmod();
@@ -133,11 +133,10 @@ class ChangedOriginTest extends CacheHosts {
   void aFileThatGrowsAllTheTimeIsReadUpToItsLengthAtTheOpen(int size) throws IOException {
     write(1, size);
     TestCache cache = start(3, 16 * MIB);
-    cluster.network.intercept(
-        (call, responder, next) -> {
-          append();
-          next.handle(call.request(), responder);
-        });
+    cluster.network.intercept((call, responder, next) -> {
+      append();
+      next.handle(call.request(), responder);
+    });
 
     for (int i = 0; i < 6; i++) {
       cluster.pass(Duration.ofSeconds(3));

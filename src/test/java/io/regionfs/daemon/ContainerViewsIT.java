@@ -104,7 +104,8 @@ class ContainerViewsIT {
         exec 3<private/patient-4711 4<given/file 5>given/unreadable; chmod 200 given/unreadable
         flock 3; flock 4; flock -s 5 # the loop keeps them
         while sleep 0.1; do cat private/patient-4711; done >/dev/null 2>&1 &
-        END""");
+        END\
+        """);
   }
 
   @AfterAll
@@ -180,7 +181,8 @@ class ContainerViewsIT {
             regionfs quota set /opt/sub --files 7; regionfs quota set /opt --bytes 7M
             regionfs quota set /opt --bytes none || regionfs quota list
             regionfs cache add origin /opt/cache || regionfs cache add /usr/share/base-files /opt/cache
-            regionfs prefetch /opt/cache; regionfs evict /opt/cache; regionfs cache remove /opt/cache""");
+            regionfs prefetch /opt/cache; regionfs evict /opt/cache; regionfs cache remove /opt/cache\
+            """);
     assertThat(said)
         .contains("All is well", "may only lower the quota", "7.0 MiB", "given/sub", "evicted")
         .contains("origin is another directory for the node")
@@ -219,7 +221,8 @@ class ContainerViewsIT {
             ask='python3 requests - roots /run/regionfs-users/*'
             guest sh -c "$ask" | grep -c '^tree .*patient-4711'
             inside 'mount --bind /mnt/root/given /opt; mount -t tmpfs none /mnt' "$ask; regionfs du --json /opt"
-            regionfs umount --discard /mnt/root""");
+            regionfs umount --discard /mnt/root\
+            """);
     assertThat(said)
         .startsWith("1\n")
         .containsPattern("\nregion .*permission denied")

@@ -55,7 +55,7 @@ class CopyUpTest {
     second = cluster.nodes.get(1);
     cache = new TestCache(cluster, first, origin);
     var writable = new CacheMessages.Options(cache.top.value(), List.of(), true, null);
-    var unused = first.caches().addOptions(writable);
+    var _ = first.caches().addOptions(writable);
   }
 
   @AfterEach
@@ -101,7 +101,7 @@ class CopyUpTest {
 
   @Test
   void aFileThatHasChangedAtTheOriginIsCopiedInItsNewVersion() {
-    byte[] unused = importData(1000);
+    var _ = importData(1000);
     InodeId original = data(second).inode();
     byte[] later = TestCache.write(origin.resolve("data"), 2000, 2);
 
@@ -124,7 +124,7 @@ class CopyUpTest {
   void aHostThatIsLostDuringItsCopyLeavesTheOriginsFile() {
     byte[] bytes = importData(1000);
     InodeId original = data(second).inode();
-    var unused = cluster.network.hold(call -> call.request().getOperation().hasCopyUp());
+    var _ = cluster.network.hold(call -> call.request().getOperation().hasCopyUp());
     var unusedOpen = cluster.inBackground(() -> second.files().open(original, O_RDWR, CALLER));
     cluster.pass(Duration.ofMillis(500));
 
@@ -153,7 +153,7 @@ class CopyUpTest {
 
   @Test
   void aModeThatAFileHasAlreadyCopiesNothing() {
-    byte[] unused = importData(1000);
+    var _ = importData(1000);
     var same = new AttributeChange(data(first).mode(), null, null, null, null, null);
 
     first.files().setAttributes(data(first).inode(), same, CALLER);
@@ -163,7 +163,7 @@ class CopyUpTest {
 
   @Test
   void aLockThroughADescriptorOfTheOriginalExcludesTheWritersOfItsCopy() {
-    byte[] unused = importData(0);
+    var _ = importData(0);
     try (OpenFile reader = cache.open(first, "data");
         OpenFile locker = cache.open(second, "data")) {
       reader.lock(flock(1, Kind.SHARED), false);
@@ -185,7 +185,7 @@ class CopyUpTest {
   @SuppressWarnings("try") // the files only have to be open
   void anOpenOriginalKeepsItsLinkWhenItIsCopiedButNotWhenItIsRemoved() {
     TestCache.write(origin.resolve("removed"), 10, 1);
-    byte[] unused = importData(10);
+    var _ = importData(10);
     InodeId copied = data(first).inode();
     InodeId removed = cache.inode(first, "removed");
     try (OpenFile unusedCopied = cache.open(first, "data");
@@ -207,13 +207,12 @@ class CopyUpTest {
   @Test
   void aRefreshNeitherFailsNorUndoesWhatProgramsRemoveMeanwhile() {
     TestCache.write(origin.resolve("d/data"), 10, 1);
-    byte[] unused = importData(10);
+    var _ = importData(10);
     InodeId directory = cache.inode(second, "d");
     TestCache.write(origin.resolve("d/later"), 10, 1);
     Runnable release =
-        cluster.network.hold(
-            call ->
-                call.request().getOperation().getChangeCache().getDirectory() == directory.value());
+        cluster.network.hold(call ->
+            call.request().getOperation().getChangeCache().getDirectory() == directory.value());
     var refresh = cluster.inBackground(() -> cache.refresh(first));
     cluster.pass(Duration.ofMillis(500));
 

@@ -37,11 +37,9 @@ class EmptyReplicatedFileTest {
       read.file().close();
       List<InodeId> all = List.of(later, made, read.attributes().inode());
       for (InodeId inode : all) {
-        cluster.eventually(
-            () ->
-                assertThat(
-                        cluster.operator().metadata().attributes(inode).layout().part(0).inSync())
-                    .containsExactly(other.id()));
+        cluster.eventually(() ->
+            assertThat(cluster.operator().metadata().attributes(inode).layout().part(0).inSync())
+                .containsExactly(other.id()));
       }
 
       home.kill();

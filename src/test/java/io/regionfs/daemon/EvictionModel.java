@@ -145,29 +145,29 @@ final class EvictionModel {
   private Runnable keep(ModelFile file, int way) {
     NodeHost host = here;
     Name name = Objects.requireNonNull(file.place).name();
-    switch (way) {
+    return switch (way) {
       case 0 -> {
         set(file.inode, "pinned", "1");
-        return () -> set(file.inode, "pinned", "0");
+        yield () -> set(file.inode, "pinned", "0");
       }
       case 1 -> {
         file.check(host); // for a lease
         file.descriptors.put(host, host.files().open(file.inode, O_RDONLY, CALLER));
-        return () -> file.close(host);
+        yield () -> file.close(host);
       }
       case 2 -> {
         host.files().rename(cache, name, exempt, name, 0);
         file.place = new Place(exempt, name);
-        return () -> {
+        yield () -> {
           here.files().rename(exempt, name, cache, name, 0);
           file.place = new Place(cache, name);
         };
       }
       default -> {
-        var unused = host.files().link(file.inode, exempt, name);
-        return () -> here.files().unlink(exempt, name);
+        var _ = host.files().link(file.inode, exempt, name);
+        yield () -> here.files().unlink(exempt, name);
       }
-    }
+    };
   }
 
   private void release(ModelFile file) {
@@ -181,7 +181,7 @@ final class EvictionModel {
     here = any(cluster.running().stream().filter(host -> !host.equals(victim)).toList());
     List.copyOf(kept.keySet()).forEach(this::release);
     cluster.running().forEach(host -> host.files().sync());
-    var unused = cluster.operator().metadata().attributes(exempt); // recalls it
+    var _ = cluster.operator().metadata().attributes(exempt); // recalls it
     cluster.tell(victim + " loses power");
     victim.kill();
     victim.loseMemory();
@@ -210,9 +210,8 @@ final class EvictionModel {
         .isPositive();
     set(cache, "ttl", "1s");
     for (NodeHost host : cluster.running()) {
-      cluster.eventually(
-          () ->
-              assertThat(host.lent().status().allocatedBytes()).as("memory of %s", host).isZero());
+      cluster.eventually(() ->
+          assertThat(host.lent().status().allocatedBytes()).as("memory of %s", host).isZero());
     }
   }
 }

@@ -130,7 +130,7 @@ class EvictionTest {
     NodeHost writer = cluster.add(16 * MEMORY_BYTES);
     cluster.addAll(1, 16 * MEMORY_BYTES); // with room for a backup of the journal
     limit(0, 256L * FILE_BYTES);
-    var unused = writeMany(writer, cache, 320);
+    var _ = writeMany(writer, cache, 320);
     var commands = cluster.network.record(call -> call.request().hasOperation());
     var drops = cluster.network.record(call -> call.request().getHome().hasDrop());
 
@@ -185,7 +185,7 @@ class EvictionTest {
   void writersWaitForASilentHostThatMayUseAllFiles(
       int fileLimit, long sizeInFiles, boolean returns) {
     limit(fileLimit, sizeInFiles * FILE_BYTES);
-    var unused = writeMany(alpha, cache, 3 * FILES_PER_HOST);
+    var _ = writeMany(alpha, cache, 3 * FILES_PER_HOST);
     NodeHost reader = cluster.add(MEMORY_BYTES, "read_only_host");
     cluster.awaitRenewals();
     Runnable reconnect = cluster.network.isolate(reader.name);
@@ -243,7 +243,7 @@ class EvictionTest {
     limit(0, 8 * FILE_BYTES);
     InodeId other = directory(cache, "other");
     var second = cluster.inBackground(() -> writeMany(beta, other, 30));
-    var unused = writeMany(alpha, cache, 30);
+    var _ = writeMany(alpha, cache, 30);
     assertThat(cluster.join(second)).hasSize(30);
 
     ModelFile moved = write(alpha, InodeId.ROOT, 4 * FILE_BYTES);
@@ -275,7 +275,7 @@ class EvictionTest {
 
   @Test
   void takingTheReserveEvictsFilesBeforeAWriterHasToWait() {
-    var unused = writeMany(beta, InodeId.ROOT, FILES_PER_HOST * 29 / 32);
+    var _ = writeMany(beta, InodeId.ROOT, FILES_PER_HOST * 29 / 32);
     List<ModelFile> old = writeMany(alpha, cache, FILES_PER_HOST / 4);
     assertThat(old).allMatch(this::exists);
 
@@ -289,7 +289,7 @@ class EvictionTest {
 
   @Test
   void otherFilesDisplaceTheCacheAndAreNeverEvicted() {
-    var unused = writeMany(alpha, cache, 2 * FILES_PER_HOST);
+    var _ = writeMany(alpha, cache, 2 * FILES_PER_HOST);
     ModelFile large = write(alpha, InodeId.ROOT, MEMORY_BYTES * 5 / 4);
     List<ModelFile> small = new ArrayList<>();
 
@@ -310,14 +310,13 @@ class EvictionTest {
   @ValueSource(ints = {MEMORY_BYTES / 2, MEMORY_BYTES - FILE_BYTES})
   void theCacheGivesWayToABackup(int bytes) {
     ModelFile large = write(alpha, InodeId.ROOT, bytes);
-    var unused = writeMany(beta, cache, 2 * FILES_PER_HOST);
+    var _ = writeMany(beta, cache, 2 * FILES_PER_HOST);
 
     set(large.inode, "replicas", "2");
 
-    cluster.eventually(
-        () ->
-            assertThat(operator.metadata().attributes(large.inode).layout().part(0).inSync())
-                .containsExactly(beta.id()));
+    cluster.eventually(() ->
+        assertThat(operator.metadata().attributes(large.inode).layout().part(0).inSync())
+            .containsExactly(beta.id()));
   }
 
   @Test
@@ -326,14 +325,13 @@ class EvictionTest {
     InodeId below = directory(later, "below");
     List<ModelFile> old = writeMany(alpha, below, FILES_PER_HOST / 2);
     set(later, "evict", "lru");
-    cluster.eventually(
-        () ->
-            assertThat(operator.metadata().evictingDirectories())
-                .anyMatch(counts -> counts.getFiles() == old.size()));
+    cluster.eventually(() ->
+        assertThat(operator.metadata().evictingDirectories())
+            .anyMatch(counts -> counts.getFiles() == old.size()));
 
     // New files spill over to the other host until a renewal has said where the oldest are.
     cluster.awaitRenewals();
-    var unused = writeMany(alpha, below, 4 * FILES_PER_HOST);
+    var _ = writeMany(alpha, below, 4 * FILES_PER_HOST);
 
     assertThat(old).noneMatch(this::exists);
   }
@@ -364,13 +362,12 @@ class EvictionTest {
     ModelFile open = write(beta, cache);
     open.descriptors.put(alpha, alpha.files().open(open.inode, O_RDONLY, CALLER));
     ModelFile linked = write(beta, cache);
-    var unused = alpha.files().link(linked.inode, InodeId.ROOT, Name.of("link"));
+    var _ = alpha.files().link(linked.inode, InodeId.ROOT, Name.of("link"));
     set(cache, "replicas", "2");
     ModelFile copied = write(beta, cache);
-    cluster.eventually(
-        () ->
-            assertThat(operator.metadata().attributes(copied.inode).layout().part(0).inSync())
-                .isNotEmpty());
+    cluster.eventually(() ->
+        assertThat(operator.metadata().attributes(copied.inode).layout().part(0).inSync())
+            .isNotEmpty());
 
     beta.kill();
     cluster.awaitLeaseEnd(beta);

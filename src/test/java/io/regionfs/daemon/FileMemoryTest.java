@@ -104,12 +104,9 @@ class FileMemoryTest {
 
   @Test
   void aRangeThatFindsNoMemoryIsNotZeroed() {
-    assertThatThrownBy(
-            () ->
-                file.use(
-                    home,
-                    O_RDWR,
-                    open -> open.allocate(FallocateMode.ZERO_RANGE, 0, 4 * MEMORY_BYTES)))
+    assertThatThrownBy(() ->
+            file.use(
+                home, O_RDWR, open -> open.allocate(FallocateMode.ZERO_RANGE, 0, 4 * MEMORY_BYTES)))
         .isInstanceOfSatisfying(
             FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.ENOSPC));
 

@@ -41,11 +41,10 @@ class FirstLoadsTest extends CacheHosts {
   FirstLoadsTest(@TempDir Path directory) throws IOException {
     super(directory);
     calls =
-        cluster.network.record(
-            call ->
-                call.request().hasOrigin()
-                    || (call.request().hasHome()
-                        && !call.request().getHome().getCache().hasAnnounce()));
+        cluster.network.record(call ->
+            call.request().hasOrigin()
+                || (call.request().hasHome()
+                    && !call.request().getHome().getCache().hasAnnounce()));
   }
 
   /** The hosts have listed the files, and each keeper has made its first load. */
@@ -71,10 +70,9 @@ class FirstLoadsTest extends CacheHosts {
     paths.forEach(path -> TestCache.write(origin.resolve(path), 10, 1));
     TestCache cache = start(3, 64 * MIB);
     List<Network.Call> questions =
-        cluster.network.record(
-            call ->
-                (call.request().hasQuery() && !call.request().getQuery().hasNodes())
-                    || call.request().hasOperation());
+        cluster.network.record(call ->
+            (call.request().hasQuery() && !call.request().getQuery().hasNodes())
+                || call.request().hasOperation());
     Collections.shuffle(paths, new Random(1));
 
     paths.forEach(path -> assertThat(cache.read(host(1), path)).hasSize(10));
@@ -128,14 +126,13 @@ class FirstLoadsTest extends CacheHosts {
   void aReaderOfTheLastReleaseNeedsOneCallToo() {
     List<byte[]> files = write(FILES, 110_000);
     TestCache cache = startWarm();
-    cluster.network.intercept(
-        (call, responder, next) -> {
-          Request.Builder old = call.request().toBuilder();
-          if (old.getHome().hasReadFiles()) {
-            old.getHomeBuilder().getReadFilesBuilder().clearMayWait();
-          }
-          next.handle(old.build(), responder);
-        });
+    cluster.network.intercept((call, responder, next) -> {
+      Request.Builder old = call.request().toBuilder();
+      if (old.getHome().hasReadFiles()) {
+        old.getHomeBuilder().getReadFilesBuilder().clearMayWait();
+      }
+      next.handle(old.build(), responder);
+    });
 
     assertThat(callsOfAnEpoch(cache, files)).isEqualTo(1);
   }
@@ -143,22 +140,20 @@ class FirstLoadsTest extends CacheHosts {
   @Test
   void aKeeperOfTheLastReleaseLoadsEachFileOnceAndThenNeedsOneCall() {
     List<byte[]> files = write(FILES, 323_000);
-    cluster.network.intercept(
-        (call, responder, next) -> {
-          HomeCall home = call.request().getHome();
-          if (home.getCache().hasCensus()) {
-            responder.reply(Refusal.of(Errno.EOPNOTSUPP, "an unknown call to the cache"));
-          } else if (home.hasReadFiles()
-              && host(0).cached().findWhole(new InodeId(home.getReadFiles().getInodes(0)))
-                  == null) {
-            responder.reply(
-                Reply.newBuilder()
-                    .setHome(HomeReply.newBuilder().setFiles(FileBytesList.getDefaultInstance()))
-                    .build());
-          } else {
-            next.handle(call.request(), responder);
-          }
-        });
+    cluster.network.intercept((call, responder, next) -> {
+      HomeCall home = call.request().getHome();
+      if (home.getCache().hasCensus()) {
+        responder.reply(Refusal.of(Errno.EOPNOTSUPP, "an unknown call to the cache"));
+      } else if (home.hasReadFiles()
+          && host(0).cached().findWhole(new InodeId(home.getReadFiles().getInodes(0))) == null) {
+        responder.reply(
+            Reply.newBuilder()
+                .setHome(HomeReply.newBuilder().setFiles(FileBytesList.getDefaultInstance()))
+                .build());
+      } else {
+        next.handle(call.request(), responder);
+      }
+    });
     TestCache cache = startWarm();
 
     assertThat(callsOfAnEpoch(cache, files)).as("the first load").isEqualTo(4);

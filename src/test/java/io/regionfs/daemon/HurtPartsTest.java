@@ -101,8 +101,8 @@ class HurtPartsTest {
     var other = operator.move(file.inode, second.id(), home.name);
 
     assertThat(first.get(0).onePart()).isTrue();
-    assertThat(first.get(first.size() - 1).size()).isEqualTo(2 * STRIPE);
-    assertThat(other.get(other.size() - 1).size()).isEqualTo(STRIPE + 5);
+    assertThat(first.getLast().size()).isEqualTo(2 * STRIPE);
+    assertThat(other.getLast().size()).isEqualTo(STRIPE + 5);
   }
 
   @Test
@@ -128,9 +128,8 @@ class HurtPartsTest {
 
   @Test
   void aRefusalOfAnotherHostNamesItsErrorOnce() {
-    assertThatThrownBy(
-            () ->
-                file.use(second, O_RDWR, open -> open.allocate(FallocateMode.ALLOCATE, 0, 1 << 30)))
+    assertThatThrownBy(() ->
+            file.use(second, O_RDWR, open -> open.allocate(FallocateMode.ALLOCATE, 0, 1 << 30)))
         .hasMessageStartingWith("ENOSPC: ")
         .hasMessageNotContaining("ENOSPC: ENOSPC");
   }

@@ -53,14 +53,13 @@ class InterruptedLoadTest extends CacheHosts {
   private Errno interruptedRead(OpenFile file) {
     CompletableFuture<Errno> failure = new CompletableFuture<>();
     try (Workers mount = new Workers(cluster.environment(), "mount", 1)) {
-      mount.execute(
-          () -> {
-            try (TransferBuffer buffer = host(0).files().newBuffer(READ_BYTES)) {
-              file.readPages(0, READ_BYTES, buffer, (address, count) -> {});
-            } catch (FsException e) {
-              failure.complete(e.errno());
-            }
-          });
+      mount.execute(() -> {
+        try (TransferBuffer buffer = host(0).files().newBuffer(READ_BYTES)) {
+          file.readPages(0, READ_BYTES, buffer, (address, count) -> {});
+        } catch (FsException e) {
+          failure.complete(e.errno());
+        }
+      });
       cluster.pass(Duration.ofMillis(500));
     }
     return cluster.join(failure);

@@ -102,11 +102,10 @@ class KeeperDiskTest {
         cluster.addAll(1, memory);
       }
       for (NodeHost host : cluster.nodes) {
-        cluster.eventually(
-            () ->
-                assertThat(host.metadata().recentNodes())
-                    .hasSize(cluster.nodes.size())
-                    .allMatch(node -> node.capacityBytes() > 0));
+        cluster.eventually(() ->
+            assertThat(host.metadata().recentNodes())
+                .hasSize(cluster.nodes.size())
+                .allMatch(node -> node.capacityBytes() > 0));
       }
       NodeHost first = cluster.nodes.get(fromLoginHost ? hostsWithDisks : 0);
       if (fromLoginHost) {
@@ -164,7 +163,7 @@ class KeeperDiskTest {
 
     Duration timeOfEpoch() {
       long start = cluster.environment().nanos();
-      double unused = epoch();
+      var _ = epoch();
       return Duration.ofNanos(cluster.environment().nanos() - start);
     }
 
@@ -356,21 +355,20 @@ class KeeperDiskTest {
     write(2, 5 * MIB);
     Job job = new Job(2 * MIB);
     assertThat(job.epoch()).isEqualTo(1);
-    job.eachDisk(
-        disk -> {
-          switch (fault) {
-            case "damage" -> disk.damage(random);
-            case "clean" -> disk.clean();
-            case "fail" -> disk.fails = true;
-            default -> disk.hangs = true;
-          }
-        });
+    job.eachDisk(disk -> {
+      switch (fault) {
+        case "damage" -> disk.damage(random);
+        case "clean" -> disk.clean();
+        case "fail" -> disk.fails = true;
+        default -> disk.hangs = true;
+      }
+    });
     assertThat(job.timeOfEpoch()).isLessThan(Duration.ofSeconds(8));
     assertThat(job.trouble()).containsOnlyOnce(told).startsWith("the disk cache");
 
     job.eachDisk(disk -> disk.hangs = disk.fails = false);
     job.cluster.pass(Duration.ofMinutes(1));
-    double unused = job.epoch();
+    var _ = job.epoch();
     assertThat(job.epoch()).isZero();
   }
 

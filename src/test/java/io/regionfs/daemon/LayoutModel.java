@@ -147,7 +147,7 @@ final class LayoutModel {
       note("mkdir %s", name);
       directories.add(here.files().makeDirectory(top, name, 0777, CALLER).inode());
     }
-    Place place = new Place(directories.get(directories.size() - 1), Name.of("f" + names++));
+    Place place = new Place(directories.getLast(), Name.of("f" + names++));
     note("create %s", place.name());
     FileSystem.Created created =
         here.files().create(place.directory(), place.name(), 0666, O_RDWR, CALLER);
@@ -375,13 +375,13 @@ final class LayoutModel {
   private void lookUp(ModelFile file) {
     lookUpDirectories(here);
     if (file.place != null) {
-      var unused = here.files().inodeOf(file.place.directory(), file.place.name());
+      var _ = here.files().inodeOf(file.place.directory(), file.place.name());
     }
   }
 
   private void lookUpDirectories(NodeHost host) {
     for (int i = 1; i < directories.size(); i++) {
-      var unused = host.files().inodeOf(top, Name.of("d" + i));
+      var _ = host.files().inodeOf(top, Name.of("d" + i));
     }
   }
 
@@ -441,13 +441,12 @@ final class LayoutModel {
     if (setting.scarce || file.image.size() == 0) {
       return;
     }
-    cluster.eventually(
-        () -> {
-          Layout layout = layout(file);
-          assertThat(layout.parts().stream().mapToInt(part -> part.upToDate().size()).sum())
-              .as("up-to-date hosts of %s %s", file, text(layout))
-              .isEqualTo(Math.min(HOSTS, layout.parts().size() * layout.wanted()));
-        });
+    cluster.eventually(() -> {
+      Layout layout = layout(file);
+      assertThat(layout.parts().stream().mapToInt(part -> part.upToDate().size()).sum())
+          .as("up-to-date hosts of %s %s", file, text(layout))
+          .isEqualTo(Math.min(HOSTS, layout.parts().size() * layout.wanted()));
+    });
   }
 
   private String text(Layout layout) {
@@ -666,7 +665,7 @@ final class LayoutModel {
     checkAtRest();
     List.copyOf(files).forEach(this::remove);
     while (directories.size() > 1) {
-      directories.remove(directories.size() - 1);
+      directories.removeLast();
       here.files().rmdir(top, Name.of("d" + directories.size()));
     }
     checkAtRest();

@@ -68,7 +68,7 @@ public final class Operator {
 
   /** The same with {@code --repair}. */
   public void repairQuotas() {
-    var unused = quotas().check(new QuotaMessages.Check(true));
+    var _ = quotas().check(new QuotaMessages.Check(true));
   }
 
   /** As {@code regionfs move}. The last report says how it has ended. */
@@ -95,7 +95,7 @@ public final class Operator {
   String move(InodeId file, NodeHost from, NodeHost to) {
     try {
       List<MoveMessages.Report> reports = move(file, from.id(), to.name);
-      MoveMessages.Report last = reports.get(reports.size() - 1);
+      MoveMessages.Report last = reports.getLast();
       return last.skipped() == null ? last.error() : last.skipped().name();
     } catch (InterruptedException e) {
       throw new AssertionError(e);

@@ -64,11 +64,10 @@ class OriginCacheTest {
     second = cluster.nodes.get(1);
     third = cluster.nodes.get(2);
     for (NodeHost host : cluster.running()) { // all choose the same keepers from now on
-      cluster.eventually(
-          () ->
-              assertThat(host.metadata().recentNodes())
-                  .hasSize(3)
-                  .allMatch(node -> node.capacityBytes() == HOST_BYTES));
+      cluster.eventually(() ->
+          assertThat(host.metadata().recentNodes())
+              .hasSize(3)
+              .allMatch(node -> node.capacityBytes() == HOST_BYTES));
     }
   }
 
@@ -310,7 +309,7 @@ class OriginCacheTest {
 
   @Test
   void filesThatAQuotaRefusesAreNotCounted() throws Exception {
-    var unused = write(120, 10);
+    var _ = write(120, 10);
     TestCache cache = new TestCache(cluster, first, origin);
     var set = operator.quotas().set(new QuotaMessages.SetLimits(50L, 0L, null, cache.top.value()));
 

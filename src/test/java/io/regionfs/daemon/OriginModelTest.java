@@ -115,7 +115,7 @@ class OriginModelTest {
       case 12 -> hurt(host.disk());
       case 13, 14 -> List.copyOf(host.cached().all()).forEach(host.cached()::evict);
       case 15 -> {
-        var unused = cluster.operator().prefetch(host, List.of(cache.inode(host, name)), 0);
+        var _ = cluster.operator().prefetch(host, List.of(cache.inode(host, name)), 0);
         read(cache, host, name);
       }
       default -> read(cache, host, name);
@@ -191,6 +191,7 @@ class OriginModelTest {
         .orElseThrow(() -> new AssertionError(found.length + " bytes of no possible version"));
   }
 
+  @SuppressWarnings("ReferenceEquality") // two versions may have the same bytes
   private void readHeld() {
     if (held.isEmpty()) {
       return;
@@ -200,7 +201,7 @@ class OriginModelTest {
       assertThat(indexOf(one.versions, TestCache.read(one.host, file))).isNotNegative();
     } catch (FsException e) {
       assertThat(e.errno()).isEqualTo(Errno.ESTALE);
-      assertThat(versions.values().stream().map(all -> all.get(all.size() - 1)))
+      assertThat(versions.values().stream().map(all -> all.getLast()))
           .as("the file has changed")
           .noneMatch(last -> last == one.versions.get(0));
     }

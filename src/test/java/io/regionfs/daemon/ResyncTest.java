@@ -94,10 +94,9 @@ class ResyncTest {
         .files()
         .setXattr(
             file.inode, "user.regionfs.replicas".getBytes(UTF_8), new byte[] {'2'}, 0, CALLER);
-    cluster.eventually(
-        () ->
-            assertThat(operator.metadata().attributes(file.inode).layout().part(0).inSync())
-                .hasSize(1));
+    cluster.eventually(() ->
+        assertThat(operator.metadata().attributes(file.inode).layout().part(0).inSync())
+            .hasSize(1));
 
     resend(unsent);
     resend(unsent);

@@ -77,11 +77,10 @@ class SampleCostsTest {
   }
 
   private List<Network.Call> callsAboutFiles() {
-    return cluster.network.record(
-        call ->
-            (call.request().hasQuery() && !call.request().getQuery().hasNodes())
-                || call.request().hasOperation()
-                || call.request().hasHome());
+    return cluster.network.record(call ->
+        (call.request().hasQuery() && !call.request().getQuery().hasNodes())
+            || call.request().hasOperation()
+            || call.request().hasHome());
   }
 
   private static boolean readsFiles(Network.Call call) {

@@ -177,10 +177,8 @@ class SealedModelTest {
 
   private void awaitBackups() {
     for (ModelFile file : files) {
-      cluster.eventually(
-          () ->
-              assertThat(cluster.operator().layout(file).parts())
-                  .noneMatch(ReplicaSet::lacksReplicas));
+      cluster.eventually(() ->
+          assertThat(cluster.operator().layout(file).parts()).noneMatch(ReplicaSet::lacksReplicas));
     }
   }
 
@@ -215,9 +213,8 @@ class SealedModelTest {
     }
     doubtful.forEach(file -> remove(file, reader));
     for (ModelFile file : files) {
-      cluster.eventually(
-          () ->
-              assertThat(cluster.operator().layout(file).primaries()).doesNotContain(victim.id()));
+      cluster.eventually(() ->
+          assertThat(cluster.operator().layout(file).primaries()).doesNotContain(victim.id()));
     }
     cluster.startAgain(victim);
   }

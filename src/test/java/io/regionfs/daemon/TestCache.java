@@ -61,7 +61,7 @@ final class TestCache {
     this.origin = origin;
     this.top = host.files().makeDirectory(InodeId.ROOT, Name.of("cache"), mode, CALLER).inode();
     host.files().sync();
-    var unused =
+    var _ =
         host.caches().add(new CacheMessages.Add(top.value(), origin.toString(), user, share, null));
   }
 
@@ -71,7 +71,7 @@ final class TestCache {
     this.origin = Path.of("");
     this.top = host.files().makeDirectory(InodeId.ROOT, Name.of("bucket"), 0755, CALLER).inode();
     host.files().sync();
-    var unused =
+    var _ =
         host.caches()
             .add(
                 new CacheMessages.Add(

@@ -62,18 +62,17 @@ class AwaitedRemovalsTest {
   @Test
   void aHostIsAskedAgainForAsLongAsItFreesALargeFile() {
     AtomicInteger left = new AtomicInteger(5);
-    var unused =
-        homes.network.intercept(
-            (call, responder, next) -> {
-              if (call.request().getHome().getLoad().getAfterRemovals() && left.get() > 0) {
-                left.decrementAndGet();
-                Reply.Builder reply = Reply.newBuilder();
-                reply.getHomeBuilder().getLoadBuilder().setStillFreeing(true);
-                responder.reply(reply.build());
-              } else {
-                next.handle(call.request(), responder);
-              }
-            });
+    var _ =
+        homes.network.intercept((call, responder, next) -> {
+          if (call.request().getHome().getLoad().getAfterRemovals() && left.get() > 0) {
+            left.decrementAndGet();
+            Reply.Builder reply = Reply.newBuilder();
+            reply.getHomeBuilder().getLoadBuilder().setStillFreeing(true);
+            responder.reply(reply.build());
+          } else {
+            next.handle(call.request(), responder);
+          }
+        });
 
     homes.outsider.remote().newSurvey().awaitRemovals();
 

@@ -179,12 +179,11 @@ class CopiedRegionTest {
     }
 
     private void killHomeSoon() {
-      var unused =
-          homes.cluster.runInBackground(
-              () -> {
-                homes.pause(Duration.ofMillis(2));
-                homes.host(ONE).kill();
-              });
+      var _ =
+          homes.cluster.runInBackground(() -> {
+            homes.pause(Duration.ofMillis(2));
+            homes.host(ONE).kill();
+          });
     }
 
     @Test
@@ -242,7 +241,7 @@ class CopiedRegionTest {
           Region seeks = two.open(inode, ONE, false)) {
         twos.write(asksSize, 0, new byte[100]);
         assertThat(twos.read(readsEnd, 100, 1)).isEmpty();
-        var unused = homes.cutFromService(ONE);
+        var _ = homes.cutFromService(ONE);
         try (Region atThree = three.open(inode, homes.homeAfter(ONE, inode), false)) {
           threes.write(atThree, 100, new byte[] {7});
         }

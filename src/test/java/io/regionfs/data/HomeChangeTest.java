@@ -198,7 +198,7 @@ class HomeChangeTest {
     byte[] record = RegionBytes.pattern(100, 2);
     homes.host(ONE).kill();
     AdoptCopy ask = AdoptCopy.newBuilder().setHome(ONE.value()).setSize(model.length).build();
-    var unused = fourth.adoptCopy(inode, ahead, 5, ask);
+    var _ = fourth.adoptCopy(inode, ahead, 5, ask);
     try (Region copy = fourth.openCopy(inode, ahead, 5)) {
       bytes.write(copy, 1_000_000, record);
       bytes.append(copy, record, 77);
@@ -291,7 +291,7 @@ class HomeChangeTest {
       case 1 -> homes.cutOff(home, inode);
       case 2 -> {
         homes.kill(home);
-        var unused = homes.homeAfter(home, inode);
+        var _ = homes.homeAfter(home, inode);
         homes.start(home);
       }
       case 3 -> homes.restartWithoutMemory(home);

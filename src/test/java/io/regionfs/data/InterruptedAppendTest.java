@@ -93,27 +93,25 @@ class InterruptedAppendTest {
    */
   private CompletableFuture<Boolean> insteadOfAnswer(Runnable step) {
     CompletableFuture<Void> lost = new CompletableFuture<>();
-    var unused =
-        homes.network.intercept(
-            (call, responder, next) ->
-                next.handle(
-                    call.request(),
-                    reply -> {
-                      if (!(call.from().equals("slow")
-                          && appends(call.request().getHome(), reply)
-                          && lost.complete(null))) {
-                        responder.reply(reply);
-                      }
-                    }));
+    var _ =
+        homes.network.intercept((call, responder, next) ->
+            next.handle(
+                call.request(),
+                reply -> {
+                  if (!(call.from().equals("slow")
+                      && appends(call.request().getHome(), reply)
+                      && lost.complete(null))) {
+                    responder.reply(reply);
+                  }
+                }));
     Runnable release =
         homes.network.hold(
             call -> lost.isDone() && call.from().equals("slow") && call.request().hasHome());
-    return homes.cluster.runInBackground(
-        () -> {
-          homes.cluster.join(lost);
-          step.run();
-          release.run();
-        });
+    return homes.cluster.runInBackground(() -> {
+      homes.cluster.join(lost);
+      step.run();
+      release.run();
+    });
   }
 
   private static boolean appends(HomeCall call, Reply reply) {
@@ -214,11 +212,10 @@ class InterruptedAppendTest {
     byte[] data = RegionBytes.pattern(length, 2);
     expected.writeBytes(data);
     var step =
-        insteadOfAnswer(
-            () -> {
-              otherAppends(300, 10);
-              happen(event);
-            });
+        insteadOfAnswer(() -> {
+          otherAppends(300, 10);
+          happen(event);
+        });
     try (Region file = slow.open(inode, layout(), false)) {
       assertThat(slowBytes.append(file, data)).isZero();
     }
@@ -231,7 +228,7 @@ class InterruptedAppendTest {
   void aHomeWithoutItsRecordsSaysThatItCannotTell(Shape shape) {
     inode = homes.make(shape.layout);
     expected.writeBytes(LONG);
-    var unused = insteadOfAnswer(this::restartWithoutRecords);
+    var _ = insteadOfAnswer(this::restartWithoutRecords);
     try (Region file = slow.open(inode, layout(), false)) {
       assertThatThrownBy(() -> slowBytes.append(file, LONG)).hasMessageContaining("EIO");
     }

@@ -84,19 +84,18 @@ class LimitedLockedMemoryTest extends RegionContract {
     List<Callable<Long>> copies = new ArrayList<>();
     for (int i = 0; i < THREADS; i++) {
       InodeId inode = new InodeId(5000 + i);
-      copies.add(
-          () -> {
-            try (TransferBuffer buffer = regions.newBuffer(2 * MIB);
-                Region region = regions.open(inode, home(), true)) {
-              long last = buffer.address() + buffer.capacity() - Long.BYTES;
-              Memory.putLong(last, inode.value());
-              allHaveBuffers.await(30, TimeUnit.SECONDS);
-              region.write(0, buffer, 0, buffer.capacity());
-              Memory.putLong(last, 0);
-              region.read(0, buffer.capacity(), buffer, (address, length) -> {});
-              return Memory.getLong(last) - inode.value();
-            }
-          });
+      copies.add(() -> {
+        try (TransferBuffer buffer = regions.newBuffer(2 * MIB);
+            Region region = regions.open(inode, home(), true)) {
+          long last = buffer.address() + buffer.capacity() - Long.BYTES;
+          Memory.putLong(last, inode.value());
+          allHaveBuffers.await(30, TimeUnit.SECONDS);
+          region.write(0, buffer, 0, buffer.capacity());
+          Memory.putLong(last, 0);
+          region.read(0, buffer.capacity(), buffer, (address, length) -> {});
+          return Memory.getLong(last) - inode.value();
+        }
+      });
     }
     ExecutorService threads = Executors.newFixedThreadPool(THREADS);
     try {

@@ -74,15 +74,14 @@ class LostCopiesTest {
   void aCopyThatIsDroppedDuringTheInventoryIsNotLost() {
     InodeId inode = homes.make(2);
     CompletableFuture<Runnable> answer = new CompletableFuture<>();
-    var unused =
-        homes.network.intercept(
-            (call, responder, next) -> {
-              if (call.request().getQuery().hasFilesAt() && !answer.isDone()) {
-                next.handle(call.request(), reply -> answer.complete(() -> responder.reply(reply)));
-              } else {
-                next.handle(call.request(), responder);
-              }
-            });
+    var _ =
+        homes.network.intercept((call, responder, next) -> {
+          if (call.request().getQuery().hasFilesAt() && !answer.isDone()) {
+            next.handle(call.request(), reply -> answer.complete(() -> responder.reply(reply)));
+          } else {
+            next.handle(call.request(), responder);
+          }
+        });
     homes.replicator(TWO).inventory().takeSoon();
     homes.cluster.eventually(() -> assertThat(answer).isDone());
     homes.want(inode, 1);
@@ -134,12 +133,11 @@ class LostCopiesTest {
     // A host that keeps looking fetches the list of nodes whenever its cached one is too old.
     var looks = homes.network.record(call -> call.request().getQuery().hasNodes());
     homes.cluster.eventually(() -> assertThat(looks).isNotEmpty());
-    homes.cluster.eventually(
-        () -> {
-          looks.clear();
-          homes.cluster.pass(Metadata.RECENT_NODES.multipliedBy(2));
-          assertThat(looks).isEmpty();
-        });
+    homes.cluster.eventually(() -> {
+      looks.clear();
+      homes.cluster.pass(Metadata.RECENT_NODES.multipliedBy(2));
+      assertThat(looks).isEmpty();
+    });
     homes.kill(ONE);
     assertThat(homes.homeAfter(ONE, inode)).isEqualTo(TWO);
   }

@@ -25,11 +25,10 @@ final class Parallel {
       for (int i = 0; i < threads; i++) {
         int index = i;
         results.add(
-            executor.submit(
-                () -> {
-                  work.run(index);
-                  return null;
-                }));
+            executor.submit(() -> {
+              work.run(index);
+              return null;
+            }));
       }
       for (Future<?> result : results) {
         result.get(DEADLINE_SECONDS, TimeUnit.SECONDS);

@@ -50,7 +50,8 @@ class SharedRegionTest {
       this(device, ofTheThird, Kernel.AWAY);
     }
 
-    OfThreeHosts(DeviceUnderTest device, Atomics ofTheThird, Kernel kernel) throws IOException {
+    private OfThreeHosts(DeviceUnderTest device, Atomics ofTheThird, Kernel kernel)
+        throws IOException {
       this.device = device;
       host = new RemoteHost(64 << 20, device);
       direct = new DirectRegions(host.memory(), host.memory());

@@ -158,14 +158,12 @@ public final class SimulatedHomes implements AutoCloseable {
   /** Waits until all know how much memory each running host has left. */
   public void awaitFigures() {
     for (NodeHost host : cluster.running()) {
-      cluster.eventually(
-          () ->
-              assertThat(cluster.operator().metadata().nodes())
-                  .anyMatch(
-                      node ->
-                          node.id().equals(host.id())
-                              && node.capacityBytes() > 0
-                              && node.usedBytes() == host.lent().takenBytes()));
+      cluster.eventually(() ->
+          assertThat(cluster.operator().metadata().nodes())
+              .anyMatch(node ->
+                  node.id().equals(host.id())
+                      && node.capacityBytes() > 0
+                      && node.usedBytes() == host.lent().takenBytes()));
     }
     cluster.pass(Metadata.RECENT_NODES.multipliedBy(2));
   }
@@ -210,13 +208,11 @@ public final class SimulatedHomes implements AutoCloseable {
   /** Waits until each part of a file has all its backups, and compares them. */
   public void assertCopiesAreEqual(InodeId inode) {
     int backups = layout(inode).wanted() - 1;
-    cluster.eventually(
-        () ->
-            assertThat(layout(inode).parts())
-                .allMatch(
-                    part ->
-                        part.inSync().size() == backups
-                            && completeBackups(inode, part.primary()) == backups));
+    cluster.eventually(() ->
+        assertThat(layout(inode).parts())
+            .allMatch(part ->
+                part.inSync().size() == backups
+                    && completeBackups(inode, part.primary()) == backups));
     assertCopiesAreEqualNow(inode);
   }
 
@@ -244,17 +240,16 @@ public final class SimulatedHomes implements AutoCloseable {
   CompletableFuture<Void> failPromotion(Errno errno, boolean carriedOut) {
     CompletableFuture<Void> failed = new CompletableFuture<>();
     Reply error = Reply.newBuilder().setErrno(errno.code()).setDetail("as a test asks").build();
-    var unused =
-        network.intercept(
-            (call, responder, next) -> {
-              if (!promotes(call) || !failed.complete(null)) {
-                next.handle(call.request(), responder);
-              } else if (carriedOut) {
-                next.handle(call.request(), reply -> responder.reply(error));
-              } else {
-                responder.reply(error);
-              }
-            });
+    var _ =
+        network.intercept((call, responder, next) -> {
+          if (!promotes(call) || !failed.complete(null)) {
+            next.handle(call.request(), responder);
+          } else if (carriedOut) {
+            next.handle(call.request(), reply -> responder.reply(error));
+          } else {
+            responder.reply(error);
+          }
+        });
     return failed;
   }
 
@@ -294,14 +289,13 @@ public final class SimulatedHomes implements AutoCloseable {
   /** Cuts a home off from the service until another host has replaced it. */
   void cutOff(NodeId id, InodeId inode) {
     Runnable heal = cutFromService(id);
-    var unused = homeAfter(id, inode);
+    var _ = homeAfter(id, inode);
     heal.run();
-    cluster.eventually(
-        () -> {
-          assertThat(host(id).node().membership().isLeaseHeld()).isTrue();
-          assertThat(cluster.running()).allMatch(other -> other.metadata().isAlive(id));
-          assertThat(outsider.metadata.isAlive(id)).isTrue();
-        });
+    cluster.eventually(() -> {
+      assertThat(host(id).node().membership().isLeaseHeld()).isTrue();
+      assertThat(cluster.running()).allMatch(other -> other.metadata().isAlive(id));
+      assertThat(outsider.metadata.isAlive(id)).isTrue();
+    });
   }
 
   /** Gives each thread its number. */

@@ -149,12 +149,11 @@ class VanishedHostIT extends SharedCluster {
 
   /** Everything works again, and in the end the devices and host 2 hold what they held. */
   private void sameAs(Holdings before) {
-    Polling.awaitPassed(
-        () -> {
-          assertThatCode(this::workBothWays).doesNotThrowAnyException();
-          assertThat(Holdings.settled(cluster, 1, 2))
-              .matches(now -> now.hasDevicesAsBefore(before), "devices as in " + before)
-              .matches(now -> now.isAsBefore(before, 2), "host 2 as in " + before);
-        });
+    Polling.awaitPassed(() -> {
+      assertThatCode(this::workBothWays).doesNotThrowAnyException();
+      assertThat(Holdings.settled(cluster, 1, 2))
+          .matches(now -> now.hasDevicesAsBefore(before), "devices as in " + before)
+          .matches(now -> now.isAsBefore(before, 2), "host 2 as in " + before);
+    });
   }
 }

@@ -287,7 +287,7 @@ class HomeHandlerTest {
         100,
         host.buffer,
         (address, bytes) -> {
-          var unused =
+          var _ =
               CompletableFuture.runAsync(() -> local.truncate(7), task -> new Thread(task).start());
           assertThat(CompletableFuture.runAsync(askWhileATruncateWaits))
               .succeedsWithin(Duration.ofSeconds(60));

@@ -179,7 +179,7 @@ class ReadOnlyHostTest {
             HomeCallSender.to(1).setFindMissing(InodeList.newBuilder().addInodes(2)),
             HomeCallSender.to(1).setReadFiles(ReadFiles.newBuilder().addInodes(1)));
     for (HomeCall.Builder question : questions) {
-      var unused = reader.ask(question);
+      var _ = reader.ask(question);
       untried.remove(question.getCallCase());
     }
     reader.refuses(

@@ -139,11 +139,10 @@ class DelegatedQuotasTest extends DelegationScript {
     List<Runnable> fills = new ArrayList<>();
     for (NodeHost node : List.of(one, other, third)) {
       InodeId place = mkdir(node, top, node.name);
-      fills.add(
-          () -> {
-            int own = fill(node, place, "f");
-            made[0] += own;
-          });
+      fills.add(() -> {
+        int own = fill(node, place, "f");
+        made[0] += own;
+      });
     }
 
     cluster.inParallel(fills);

@@ -104,7 +104,7 @@ class DelegationModelTest extends DelegationScript {
   }
 
   private static Name last(List<Name> path) {
-    return path.get(path.size() - 1);
+    return path.getLast();
   }
 
   private static Attributes find(NodeHost node, List<Name> path) {

@@ -58,7 +58,7 @@ abstract class DelegationScript {
 
   final NodeHost add(String... mountOptions) {
     cluster.addAll(1, 64 << 20, mountOptions);
-    return cluster.nodes.get(cluster.nodes.size() - 1);
+    return cluster.nodes.getLast();
   }
 
   /** Nobody reaches the service. Returns what heals that. */

@@ -56,7 +56,7 @@ class JournalStateTest {
   }
 
   private void answer(Operation call) {
-    boolean unused = journal.onAnswer(call, Reply.getDefaultInstance());
+    var _ = journal.onAnswer(call, Reply.getDefaultInstance());
   }
 
   @Test

@@ -30,7 +30,7 @@ class LocalWorkTest extends DelegationScript {
   private void work(InodeId from, InodeId to) {
     for (int i = 0; i < 20; i++) {
       InodeId file = new Files(worker.files()).make(from, "temporary", "text");
-      var unused = worker.files().link(file, to, Name.of("object" + made++));
+      var _ = worker.files().link(file, to, Name.of("object" + made++));
       worker.files().unlink(from, Name.of("temporary"));
     }
   }
@@ -201,11 +201,10 @@ class LocalWorkTest extends DelegationScript {
     acquire(other, directory);
     Runnable heal = cutService();
     cluster.join(
-        cluster.runInBackground(
-            () ->
-                other
-                    .files()
-                    .setAttributes(log, new AttributeChange(0600, null, null, 2L, null, null))));
+        cluster.runInBackground(() ->
+            other
+                .files()
+                .setAttributes(log, new AttributeChange(0600, null, null, 2L, null, null))));
     heal.run();
 
     assertThat(new Files(worker.files()).content(log)).isEqualTo("te");

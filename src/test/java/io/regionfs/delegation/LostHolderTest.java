@@ -89,10 +89,9 @@ class LostHolderTest extends DelegationScript {
   @Test
   void aHostThatWasCutOffHearsThatItsChangesAreLost() {
     var fsync =
-        cluster.runInBackground(
-            () ->
-                assertThatThrownBy(lost.metadata()::sync)
-                    .hasMessageContaining("last changes are lost"));
+        cluster.runInBackground(() ->
+            assertThatThrownBy(lost.metadata()::sync)
+                .hasMessageContaining("last changes are lost"));
 
     awaitRelease();
 
@@ -127,14 +126,13 @@ class LostHolderTest extends DelegationScript {
     Runnable deliver = cluster.network.drop(call -> call.request().getOperation().hasSalvage());
     awaitRelease();
     NodeHost holder = add();
-    cluster.eventually(
-        () -> {
-          for (int i = 0; i < 20; i++) {
-            file(holder, InodeId.ROOT, "f");
-            holder.files().unlink(InodeId.ROOT, Name.of("f"));
-          }
-          assertThat(holderOf(InodeId.ROOT)).isEqualTo(holder.id());
-        });
+    cluster.eventually(() -> {
+      for (int i = 0; i < 20; i++) {
+        file(holder, InodeId.ROOT, "f");
+        holder.files().unlink(InodeId.ROOT, Name.of("f"));
+      }
+      assertThat(holderOf(InodeId.ROOT)).isEqualTo(holder.id());
+    });
     Runnable report =
         cluster.network.drop(call -> call.request().getOperation().getDelegated().getSentBy() != 0);
     holder.kill();

@@ -43,7 +43,7 @@ class ReservedTreesTest extends DelegationScript {
   }
 
   private static void chmod(NodeHost node, InodeId file, int mode) {
-    var unused =
+    var _ =
         node.files().setAttributes(file, new AttributeChange(mode, null, null, null, null, null));
   }
 
@@ -181,10 +181,9 @@ class ReservedTreesTest extends DelegationScript {
     beginWork(false);
     Runnable reconnect = cluster.network.isolate(lost.name);
     var link =
-        cluster.runInBackground(
-            () ->
-                assertThatThrownBy(() -> lost.metadata().link(source, own, Name.of("kept")))
-                    .hasMessageContaining("ENOENT"));
+        cluster.runInBackground(() ->
+            assertThatThrownBy(() -> lost.metadata().link(source, own, Name.of("kept")))
+                .hasMessageContaining("ENOENT"));
     cluster.pass(Duration.ofMillis(10));
     var behind = cluster.runInBackground(() -> file(lost, own, "behind"));
     cluster.awaitLeaseEnd(lost);
@@ -228,10 +227,8 @@ class ReservedTreesTest extends DelegationScript {
     lost.metadata().open(secret, true);
     awaitRelease(own);
     var sent =
-        cluster.network.record(
-            call ->
-                call.request().getOperation().hasSalvage()
-                    || call.request().getMembership().hasJoin());
+        cluster.network.record(call ->
+            call.request().getOperation().hasSalvage() || call.request().getMembership().hasJoin());
     reconnect.run();
 
     cluster.eventually(() -> assertThat(sent).anyMatch(call -> call.request().hasMembership()));

@@ -58,13 +58,12 @@ class ShortOfRoomTest extends DelegationScript {
   void aHolderStopsTakingChangesAndLosesNone() {
     cluster.consensus.setRoom(Room.RESERVE);
     int[] made = {1};
-    hasNoSpace(
-        () -> {
-          while (made[0] < Integer.MAX_VALUE) {
-            file(holder, directory, "f" + made[0]);
-            made[0]++;
-          }
-        });
+    hasNoSpace(() -> {
+      while (made[0] < Integer.MAX_VALUE) {
+        file(holder, directory, "f" + made[0]);
+        made[0]++;
+      }
+    });
     assertThat(cluster.consensus.<Integer>read(names -> names.inodes().count()))
         .isEqualTo(3 + made[0]);
   }

@@ -79,9 +79,13 @@ class DoctorTest {
   void limitsThatANodeInheritsAreFound(
       String bytes, String seconds, Verdict ofFiles, Verdict ofTime, String found)
       throws IOException {
-    String limits = "Max cpu time  %s  unlimited  seconds%nMax file size  %s  unlimited  bytes%n";
     List<Finding> findings =
-        new LimitChecks(withProcessFile("limits", limits.formatted(seconds, bytes))).examine();
+        new LimitChecks(
+                withProcessFile(
+                    "limits",
+                    "Max cpu time  %s  unlimited  seconds%nMax file size  %s  unlimited  bytes%n"
+                        .formatted(seconds, bytes)))
+            .examine();
     assertThat(findings).extracting(Finding::verdict).containsExactly(ofFiles, ofTime);
     assertThat(findings.get(0).found()).contains(found);
   }

@@ -116,11 +116,10 @@ class RdmaChecksTest {
           throw new IOException("it is broken: buy another");
         };
     assertThat(new RdmaChecks(machine, host.devices(), refuses).examine())
-        .anySatisfy(
-            f -> {
-              assertThat(f.found()).contains("it is broken");
-              assertThat(f.advice()).isEqualTo("buy another");
-            });
+        .anySatisfy(f -> {
+          assertThat(f.found()).contains("it is broken");
+          assertThat(f.advice()).isEqualTo("buy another");
+        });
   }
 
   @Test

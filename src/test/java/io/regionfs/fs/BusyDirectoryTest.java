@@ -42,7 +42,7 @@ class BusyDirectoryTest {
 
   /** As a path walk of the kernel. */
   private boolean exists(String name) {
-    var unused = here.fs.attributes(ROOT);
+    var _ = here.fs.attributes(ROOT);
     return !here.fs.wasAbsent(ROOT, Name.of(name))
         && Files.refusal(() -> here.lookup(name)).isEmpty();
   }
@@ -97,7 +97,7 @@ class BusyDirectoryTest {
     for (int i = 0; i < 50; i++) {
       make(there, "theirs" + i);
       queries.clear();
-      var unused = here.fs.attributes(ROOT);
+      var _ = here.fs.attributes(ROOT);
       assertThat(exists("mine" + i)).isFalse();
       make(here, "mine" + i);
       assertThat(queries).hasSize(1);

@@ -35,7 +35,7 @@ class CachedLocksTest {
   }
 
   private static OpenFile open(NodeHost node, InodeId inode) {
-    var unused = node.files().attributes(inode);
+    var _ = node.files().attributes(inode);
     return new Files(node.files()).open(inode, O_RDONLY);
   }
 
@@ -144,10 +144,8 @@ class CachedLocksTest {
       cluster.pass(Duration.ofMillis(500));
 
       cluster.join(
-          cluster.runInBackground(
-              () ->
-                  assertThatThrownBy(() -> own.lock(lockOf(2), true))
-                      .hasMessageContaining("EDEADLK")));
+          cluster.runInBackground(() ->
+              assertThatThrownBy(() -> own.lock(lockOf(2), true)).hasMessageContaining("EDEADLK")));
       secondHere.flush(2);
       cluster.join(three);
       thirdThere.flush(3);

@@ -140,14 +140,13 @@ abstract class ClusterContract extends FileSystemContract {
     for (int thread = 0; thread < 4; thread++) {
       Files files = thread % 2 == 0 ? one() : two();
       String line = (char) ('a' + thread) + "-------\n";
-      appenders.add(
-          () -> {
-            try (OpenFile file = files.open(inode, O_WRONLY)) {
-              for (int i = 0; i < perThread; i++) {
-                files.append(file, line);
-              }
-            }
-          });
+      appenders.add(() -> {
+        try (OpenFile file = files.open(inode, O_WRONLY)) {
+          for (int i = 0; i < perThread; i++) {
+            files.append(file, line);
+          }
+        }
+      });
     }
     together(appenders);
     String[] lines = one().content(inode).split("\n");
@@ -236,18 +235,17 @@ abstract class ClusterContract extends FileSystemContract {
     for (int thread = 0; thread < 4; thread++) {
       Files files = thread == 3 ? two() : one();
       String name = "f" + thread;
-      makers.add(
-          () -> {
-            for (int i = 0; i < 40; i++) {
-              FileSystem.Created created = files.create(name);
-              made.add(created.attributes().inode());
-              try (OpenFile file = created.file()) {
-                files.write(file, 0, name);
-                files.unlink(name);
-                assertThat(files.read(file, 0, 10)).isEqualTo(name);
-              }
-            }
-          });
+      makers.add(() -> {
+        for (int i = 0; i < 40; i++) {
+          FileSystem.Created created = files.create(name);
+          made.add(created.attributes().inode());
+          try (OpenFile file = created.file()) {
+            files.write(file, 0, name);
+            files.unlink(name);
+            assertThat(files.read(file, 0, 10)).isEqualTo(name);
+          }
+        }
+      });
     }
     AtomicBoolean done = new AtomicBoolean();
     Thread prowler = new Thread(() -> prowl(done), "prowler");

@@ -143,14 +143,13 @@ final class PageCache implements FileSystem.ForgetListener, AutoCloseable {
   synchronized void zero(long from, long to) {
     pages.keySet().removeIf(number -> number * PAGE >= from && (number + 1) * PAGE <= to);
     dirty.retainAll(pages.keySet());
-    pages.forEach(
-        (number, page) -> {
-          int first = (int) Math.max(0, from - number * PAGE);
-          int end = (int) Math.min(PAGE, to - number * PAGE);
-          if (first < end) {
-            Arrays.fill(page, first, end, (byte) 0);
-          }
-        });
+    pages.forEach((number, page) -> {
+      int first = (int) Math.max(0, from - number * PAGE);
+      int end = (int) Math.min(PAGE, to - number * PAGE);
+      if (first < end) {
+        Arrays.fill(page, first, end, (byte) 0);
+      }
+    });
   }
 
   /** msync(2); pages stay. It reports a failure once, also that of an earlier write-back. */

@@ -36,10 +36,9 @@ class PagedDirectoryTest {
     List<Entry> page =
         entries.tailMap(after, false).entrySet().stream()
             .limit(PAGE)
-            .map(
-                e ->
-                    new Entry(
-                        Name.of(e.getValue()), new InodeId(e.getKey()), FileType.FILE, e.getKey()))
+            .map(e ->
+                new Entry(
+                    Name.of(e.getValue()), new InodeId(e.getKey()), FileType.FILE, e.getKey()))
             .toList();
     boolean last = entries.tailMap(after, false).size() == page.size();
     return new DirectoryPage(page, last, InodeId.ROOT, nextCookie);

@@ -419,9 +419,8 @@ class RegionFileSystemTest extends SharedPagesContract {
     assertThat(refusal(() -> one.xattr(InodeId.ROOT, bytes("user.regionfs.home"))))
         .contains(Errno.ENODATA);
     assertThat(
-            refusal(
-                () ->
-                    one.setXattr(inode, bytes("user.regionfs.home"), new byte[1], 0, Files.CALLER)))
+            refusal(() ->
+                one.setXattr(inode, bytes("user.regionfs.home"), new byte[1], 0, Files.CALLER)))
         .contains(Errno.EINVAL);
     assertThat(refusal(() -> one.xattr(inode, bytes("system.posix_acl_access"))))
         .contains(Errno.ENODATA);
@@ -465,10 +464,9 @@ class RegionFileSystemTest extends SharedPagesContract {
   }
 
   private void await(BooleanSupplier condition) {
-    Polling.await(
-        () -> {
-          timers.pass(Duration.ofSeconds(1));
-          return condition.getAsBoolean();
-        });
+    Polling.await(() -> {
+      timers.pass(Duration.ofSeconds(1));
+      return condition.getAsBoolean();
+    });
   }
 }

@@ -60,7 +60,7 @@ class SharedCostsTest {
   }
 
   private static void rename(Files host, String from, String to) {
-    var unused = host.lookup(from);
+    var _ = host.lookup(from);
     host.fs.rename(ROOT, Name.of(from), ROOT, Name.of(to), 0);
   }
 
@@ -86,13 +86,12 @@ class SharedCostsTest {
     cluster.addAll(hosts, 64 << 20);
 
     int commits =
-        commitsOf(
-            i -> {
-              host(i).make("new" + i, "text " + i);
-              assertThat(content(host(i + 1), "new" + i)).isEqualTo("text " + i);
-              rename(host(i), "new" + i, "f" + i % hosts);
-              assertThat(content(host(i + 1), "f" + i % hosts)).isEqualTo("text " + i);
-            });
+        commitsOf(i -> {
+          host(i).make("new" + i, "text " + i);
+          assertThat(content(host(i + 1), "new" + i)).isEqualTo("text " + i);
+          rename(host(i), "new" + i, "f" + i % hosts);
+          assertThat(content(host(i + 1), "f" + i % hosts)).isEqualTo("text " + i);
+        });
 
     assertThat(commits).isLessThanOrEqualTo(2 * 1100);
   }
@@ -165,12 +164,10 @@ class SharedCostsTest {
     List<Optional<Errno>> removed = new ArrayList<>();
 
     int commits =
-        commitsOf(
-                i ->
-                    made.add(
-                        Files.refusal(
-                            () ->
-                                host(i).fs.makeFile(ROOT, Name.of("f" + i / hosts), 0644, CALLER))))
+        commitsOf(i ->
+            made.add(
+                Files.refusal(
+                    () -> host(i).fs.makeFile(ROOT, Name.of("f" + i / hosts), 0644, CALLER))))
             + commitsOf(i -> removed.add(Files.refusal(() -> host(i).unlink("f" + i / hosts))));
 
     int names = STEPS / hosts;

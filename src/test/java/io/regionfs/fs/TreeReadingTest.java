@@ -49,7 +49,7 @@ class TreeReadingTest {
 
   private NodeHost add(String... mountOptions) {
     cluster.addAll(1, 64 << 20, mountOptions);
-    return cluster.nodes.get(cluster.nodes.size() - 1);
+    return cluster.nodes.getLast();
   }
 
   private static Files files(NodeHost node) {
@@ -98,7 +98,7 @@ class TreeReadingTest {
       home.files()
           .makeSymlink(InodeId.ROOT, Name.of("l" + i), ("f" + i).getBytes(UTF_8), Files.CALLER);
     }
-    var unused = reader.files().attributes(InodeId.ROOT); // as the kernel does before it opens
+    var _ = reader.files().attributes(InodeId.ROOT); // as the kernel does before it opens
     int before = queries.size();
     for (int round = 0; round < 2; round++) {
       assertThat(list(reader)).hasSize(3000);
@@ -251,23 +251,21 @@ class TreeReadingTest {
     List<InodeId> files = filled(2, 4);
     list(reader);
     AtomicBoolean first = new AtomicBoolean(true);
-    var unused =
-        cluster.network.intercept(
-            (call, responder, next) -> {
-              if (!call.request().getHome().hasReadFiles() || !first.getAndSet(false)) {
-                next.handle(call.request(), responder);
-                return;
-              }
-              next.handle(
-                  call.request(),
-                  reply ->
-                      home.process()
-                          .execute(
-                              () -> {
-                                files.forEach(this::overwrite);
-                                responder.reply(reply);
-                              }));
-            });
+    var _ =
+        cluster.network.intercept((call, responder, next) -> {
+          if (!call.request().getHome().hasReadFiles() || !first.getAndSet(false)) {
+            next.handle(call.request(), responder);
+            return;
+          }
+          next.handle(
+              call.request(),
+              reply ->
+                  home.process()
+                      .execute(() -> {
+                        files.forEach(this::overwrite);
+                        responder.reply(reply);
+                      }));
+        });
     assertThat(files).allMatch(file -> files(reader).content(file).equals("next"));
   }
 

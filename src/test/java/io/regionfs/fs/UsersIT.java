@@ -22,46 +22,46 @@ class UsersIT {
   /** Users in groups, with capabilities and in a user namespace of their own. */
   private static final String WORK =
       """
-          alice="setpriv --reuid 1000 --regid 1000 --groups 1000,2000"
-          bob="setpriv --reuid 1001 --regid 1001 --groups 1001,2000,2001"
-          eve="setpriv --reuid 1002 --regid 1002 --clear-groups"
-          able="$eve --inh-caps +fowner,+dac_override --ambient-caps +fowner,+dac_override"
-          try() { "$@" 2>&1; echo "$?"; }
-          umask 022
-          mkdir -m 1777 public; mkdir -m 2770 team; chgrp 2000 team; mkdir -m 755 alice; chown 1000:1000 alice
-          for who in "$alice" "$bob" "$eve" "$able"; do
-            echo "== $who"
-            name=u$($who id -u)$(($(echo "$who" | wc -w) % 7))
-            for directory in public team alice; do
-              try $who touch $directory/$name
-              try $who mkdir $directory/d$name
-              try $who mv $directory/$name $directory/$name.moved
-              try $who chmod 664 $directory/$name.moved
-              try $who chgrp 2000 $directory/$name.moved
-              try $who ln $directory/$name.moved $directory/$name.linked
-            done
-            try $who rm -f public/u1000*.moved
-            [ "$who" = "$alice" ] || try $who rm -f public/u10000.linked
-            try $who touch team/u1000*.moved
-            try $who setfattr -n user.x -v 1 team/u1000*.moved
-            try $who rmdir alice/d*
-          done
-          echo "== ACL"
-          $alice mkdir -m 700 alice/shared
-          try $bob touch alice/shared/a
-          $alice setfacl -m g:2001:rwx alice/shared
-          try $bob touch alice/shared/a
-          try $eve touch alice/shared/b
-          echo "== user namespace"
-          try $alice unshare -r sh -c 'touch alice/n && chown 0:0 alice/n && chmod 600 alice/n'
-          try $alice unshare -r touch alice/shared/../../team/../n
-          echo "== descriptors"
-          try $alice perl -e 'open(F, "+>", "alice/f") && print(F "text") && chmod(0, "alice/f") && truncate(F, 2)
-            && chmod(0440, *F) && utime(undef, undef, *F) && exit(0); die $!'
-          try $alice perl -e 'sysopen(F, "team", 020200002, 0600) or die $!; my $p = "/proc/self/fd/" . fileno(F);
-            my $n = "team/unnamed"; syscall(265, -100, $p, -100, $n, 0x400) == 0 or die $!'
-          find . -mindepth 1 -printf '%p %m %U %G %n\\n' | sort
-          """;
+      alice="setpriv --reuid 1000 --regid 1000 --groups 1000,2000"
+      bob="setpriv --reuid 1001 --regid 1001 --groups 1001,2000,2001"
+      eve="setpriv --reuid 1002 --regid 1002 --clear-groups"
+      able="$eve --inh-caps +fowner,+dac_override --ambient-caps +fowner,+dac_override"
+      try() { "$@" 2>&1; echo "$?"; }
+      umask 022
+      mkdir -m 1777 public; mkdir -m 2770 team; chgrp 2000 team; mkdir -m 755 alice; chown 1000:1000 alice
+      for who in "$alice" "$bob" "$eve" "$able"; do
+        echo "== $who"
+        name=u$($who id -u)$(($(echo "$who" | wc -w) % 7))
+        for directory in public team alice; do
+          try $who touch $directory/$name
+          try $who mkdir $directory/d$name
+          try $who mv $directory/$name $directory/$name.moved
+          try $who chmod 664 $directory/$name.moved
+          try $who chgrp 2000 $directory/$name.moved
+          try $who ln $directory/$name.moved $directory/$name.linked
+        done
+        try $who rm -f public/u1000*.moved
+        [ "$who" = "$alice" ] || try $who rm -f public/u10000.linked
+        try $who touch team/u1000*.moved
+        try $who setfattr -n user.x -v 1 team/u1000*.moved
+        try $who rmdir alice/d*
+      done
+      echo "== ACL"
+      $alice mkdir -m 700 alice/shared
+      try $bob touch alice/shared/a
+      $alice setfacl -m g:2001:rwx alice/shared
+      try $bob touch alice/shared/a
+      try $eve touch alice/shared/b
+      echo "== user namespace"
+      try $alice unshare -r sh -c 'touch alice/n && chown 0:0 alice/n && chmod 600 alice/n'
+      try $alice unshare -r touch alice/shared/../../team/../n
+      echo "== descriptors"
+      try $alice perl -e 'open(F, "+>", "alice/f") && print(F "text") && chmod(0, "alice/f") && truncate(F, 2)
+        && chmod(0440, *F) && utime(undef, undef, *F) && exit(0); die $!'
+      try $alice perl -e 'sysopen(F, "team", 020200002, 0600) or die $!; my $p = "/proc/self/fd/" . fileno(F);
+        my $n = "team/unnamed"; syscall(265, -100, $p, -100, $n, 0x400) == 0 or die $!'
+      find . -mindepth 1 -printf '%p %m %U %G %n\\n' | sort
+      """;
 
   @Test
   void usersMayDoWhatTheyMayDoOnTmpfs() throws Exception {

@@ -52,6 +52,7 @@ public final class FakeChannel implements FuseChannel {
   }
 
   @Override
+  @SuppressWarnings("ReferenceEquality") // NO_MORE is a mark
   public int receive(long address, int capacity) {
     try {
       byte[] request = requests.take();

@@ -15,6 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Mounts a filesystem in memory before each test, and looks for leaks after it. */
 @SuppressWarnings({
+  "this-escape", // fileSystem() uses no field
   "NullAway.Init", // JUnit sets up what the fields hold
   "MustBeClosedChecker" // nothingIsLeft closes it
 })

@@ -216,12 +216,11 @@ class FuseMountIT extends FuseMountFixture {
     try (Stream<Path> names = Files.list(d)) {
       long seen =
           names
-              .peek(
-                  path -> {
-                    if (path.toString().endsWith("7")) {
-                      path.toFile().delete();
-                    }
-                  })
+              .peek(path -> {
+                if (path.toString().endsWith("7")) {
+                  path.toFile().delete();
+                }
+              })
               .count();
       assertThat(seen).isEqualTo(3000);
     }

@@ -130,11 +130,10 @@ class KernelPagesIT extends FuseMountFixture {
     try (Mapper mapper = new Mapper(file, BYTES)) {
       // The kernel may begin by itself, and let the store wait for that.
       CompletableFuture<Void> syncing =
-          CompletableFuture.runAsync(
-              () -> {
-                mapper.store(0, 1);
-                mapper.sync();
-              });
+          CompletableFuture.runAsync(() -> {
+            mapper.store(0, 1);
+            mapper.sync();
+          });
       CompletableFuture<Void> drop;
       try {
         assertThat(sent.await(SECONDS, TimeUnit.SECONDS)).isTrue();

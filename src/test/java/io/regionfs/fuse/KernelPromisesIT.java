@@ -306,10 +306,9 @@ class KernelPromisesIT {
     assertThat(gate.arrived.await(SECONDS, TimeUnit.SECONDS)).as("request").isTrue();
     gate.told = new CountDownLatch(1);
     CompletableFuture<Void> changed =
-        CompletableFuture.runAsync(
-            () ->
-                there.setAttributes(
-                    file.inode(), new AttributeChange(0640, null, null, null, null, null)));
+        CompletableFuture.runAsync(() ->
+            there.setAttributes(
+                file.inode(), new AttributeChange(0640, null, null, null, null, null)));
     assertThat(gate.told.await(SECONDS, TimeUnit.SECONDS)).as("notice").isTrue();
     gate.open.countDown();
     changed.get(SECONDS, TimeUnit.SECONDS);
@@ -330,13 +329,12 @@ class KernelPromisesIT {
     new MountShell(directory).sh("chmod 0 . && chown 1:1 .");
     CompletableFuture<Long> dropped = new CompletableFuture<>();
     Thread thread =
-        new Thread(
-            () -> {
-              dropped.complete(dropCapabilities());
-              try (SelfRequest selfRequest = new SelfRequest(directory)) {
-                selfRequest.ask();
-              }
-            });
+        new Thread(() -> {
+          dropped.complete(dropCapabilities());
+          try (SelfRequest selfRequest = new SelfRequest(directory)) {
+            selfRequest.ask();
+          }
+        });
     thread.start();
     thread.join();
     assertThat(dropped.get()).isZero();

@@ -49,7 +49,7 @@ class KilledDaemonIT {
       kill(daemon);
     }
     if (directory != null) {
-      boolean unused = StaleMounts.heal(directory);
+      var _ = StaleMounts.heal(directory);
     }
   }
 

@@ -67,14 +67,14 @@ class LockedNamesIT {
         new MountShell(top.resolve("a/b"))
             .sh(
                 """
-        python3 -I -c '
-        import errno, os, socket, time
-        for name in *map(str, range(100)), "file", "old", "new": os.path.exists(name)
-        began, result = time.monotonic(), "ok"
-        try: %s
-        except OSError as e: result = errno.errorcode[e.errno]
-        print(result, int(time.monotonic() - began))'
-        """
+                python3 -I -c '
+                import errno, os, socket, time
+                for name in *map(str, range(100)), "file", "old", "new": os.path.exists(name)
+                began, result = time.monotonic(), "ok"
+                try: %s
+                except OSError as e: result = errno.errorcode[e.errno]
+                print(result, int(time.monotonic() - began))'
+                """
                     .formatted(python))
             .split(" ", -1);
     assertThat(Long.parseLong(printed[1])).as("seconds").isLessThan(LEASE.toSeconds() * 2 / 3);

@@ -129,6 +129,6 @@ final class Mapper implements AutoCloseable {
   @Override
   public void close() {
     process.destroyForcibly();
-    int unused = status();
+    var _ = status();
   }
 }

@@ -10,6 +10,7 @@ import io.regionfs.model.Seal;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -62,7 +63,7 @@ final class MemoryInode {
   }
 
   void remove(Name name) {
-    listing.remove(entries.remove(name).cookie);
+    listing.remove(Objects.requireNonNull(entries.remove(name)).cookie);
     touched();
   }
 

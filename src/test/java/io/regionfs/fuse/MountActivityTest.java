@@ -46,7 +46,7 @@ class MountActivityTest {
     reply.begin(UNIQUE);
     reply.clear(Entry.END);
     reply.int64(Entry.NODE, found);
-    boolean unused = reply.send(Entry.END);
+    var _ = reply.send(Entry.END);
     activity.served(request, name, reply, 1_000);
   }
 

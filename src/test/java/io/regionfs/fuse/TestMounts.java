@@ -18,7 +18,7 @@ final class TestMounts {
     MountRecords records = MountRecords.inMemory(SystemEnvironment.ofProcess());
     try {
       FuseMount mount = FuseMount.mount(directory, fileSystem, options, records, false);
-      var unused = mount.ended().thenRun(records::close);
+      var _ = mount.ended().thenRun(records::close);
       return mount;
     } catch (IOException e) {
       records.close();

@@ -208,10 +208,9 @@ public final class NameHistory {
   /** Names with what is wrong with their histories; all names were absent at the start. */
   public Map<String, String> violations() {
     Map<String, String> found = new HashMap<>();
-    byName.forEach(
-        (name, events) ->
-            Linearizability.violation(events, NameState.ABSENT)
-                .ifPresent(text -> found.put(name, text + "\n of " + listing(events))));
+    byName.forEach((name, events) ->
+        Linearizability.violation(events, NameState.ABSENT)
+            .ifPresent(text -> found.put(name, text + "\n of " + listing(events))));
     return found;
   }
 

@@ -90,11 +90,10 @@ final class KubeCluster {
   }
 
   void awaitReady(String component, int node) {
-    awaitPassed(
-        () -> {
-          sh("kubectl wait --for=condition=Ready " + podOf(component, node));
-          inPod(podOf(component, node), "test ! -s /tmp/trouble").succeeded();
-        });
+    awaitPassed(() -> {
+      sh("kubectl wait --for=condition=Ready " + podOf(component, node));
+      inPod(podOf(component, node), "test ! -s /tmp/trouble").succeeded();
+    });
   }
 
   void create(String manifests) throws Exception {
@@ -105,11 +104,11 @@ final class KubeCluster {
   String claim(String name, String size) throws Exception {
     create(
         """
-    apiVersion: v1
-    kind: PersistentVolumeClaim
-    metadata: {name: %s, labels: {of: test}}
-    spec: {storageClassName: regionfs, accessModes: [ReadWriteMany], resources: {requests: {storage: %s}}}
-    """
+        apiVersion: v1
+        kind: PersistentVolumeClaim
+        metadata: {name: %s, labels: {of: test}}
+        spec: {storageClassName: regionfs, accessModes: [ReadWriteMany], resources: {requests: {storage: %s}}}
+        """
             .formatted(name, size));
     sh("kubectl wait pvc/" + name + " --for=jsonpath='{.status.phase}'=Bound --timeout=2m");
     return "persistentVolumeClaim: {claimName: " + name + "}";

@@ -100,13 +100,11 @@ class KubernetesIT {
         .isEqualTo("134217728\n2000\n");
     kube.sh("kubectl patch pvc shared -p 'spec: {resources: {requests: {storage: 256Mi}}}'");
     awaitPassed(() -> kube.inPod("b", "dd if=/dev/zero of=/v/g bs=1M count=100").succeeded());
-    awaitPassed(
-        () ->
-            assertThat(
-                    kube.sh(
-                        "kubectl get --raw /api/v1/nodes/node-1/proxy/metrics | grep volume_stats"))
-                .containsPattern("capacity_bytes.*shared.* 2.68435456e.08")
-                .containsPattern("health_status_abnormal.*shared.* 0"));
+    awaitPassed(() ->
+        assertThat(
+                kube.sh("kubectl get --raw /api/v1/nodes/node-1/proxy/metrics | grep volume_stats"))
+            .containsPattern("capacity_bytes.*shared.* 2.68435456e.08")
+            .containsPattern("health_status_abnormal.*shared.* 0"));
   }
 
   @Test
@@ -245,16 +243,15 @@ class KubernetesIT {
       kube.removeWorkloads();
     }
     for (int node : List.of(1, 2)) {
-      awaitPassed(
-          () ->
-              assertThat(
-                      kube.onNode(
-                          node,
-                          "grep kubernetes.io~csi /proc/mounts || :; find /var/lib/kubelet/pods -path '*~csi/*'; ls "
-                              + MOUNT
-                              + "/inline/node-"
-                              + node))
-                  .isEmpty());
+      awaitPassed(() ->
+          assertThat(
+                  kube.onNode(
+                      node,
+                      "grep kubernetes.io~csi /proc/mounts || :; find /var/lib/kubelet/pods -path '*~csi/*'; ls "
+                          + MOUNT
+                          + "/inline/node-"
+                          + node))
+              .isEmpty());
     }
     awaitPassed(
         () -> assertThat(kube.regionfs("status --json")).contains("\"clusterUsedBytes\":0"));
@@ -320,13 +317,12 @@ class KubernetesIT {
     assertThat(kube.run(Printed.command(remedies, "host forget")).err()).contains(node + " stays");
     kube.kube("start", lost);
     awaitPassed(() -> assertThat(kube.inPod("inline", "ls /v").succeeded().out()).isEmpty());
-    awaitPassed(
-        () ->
-            assertThat(
-                    kube.sh(
-                        "kubectl get --raw /api/v1/nodes/%s/proxy/metrics | grep volume_stats"
-                            .formatted(node)))
-                .containsPattern("abnormal.*spoilt.* 1"));
+    awaitPassed(() ->
+        assertThat(
+                kube.sh(
+                    "kubectl get --raw /api/v1/nodes/%s/proxy/metrics | grep volume_stats"
+                        .formatted(node)))
+            .containsPattern("abnormal.*spoilt.* 1"));
     kube.sh((DRAIN + "--force; kubectl uncordon node-2").replace("node-2", node));
   }
 
@@ -393,10 +389,9 @@ class KubernetesIT {
     kube.awaitReady("guard", 2);
     kube.sh(
         DRAIN + "; kubectl -n regionfs create quota none --hard pods=0; kubectl uncordon node-2");
-    awaitPassed(
-        () ->
-            assertThat(kube.sh("kubectl events --for node/node-2"))
-                .contains("RegionFSUnguarded", "exceeded quota"));
+    awaitPassed(() ->
+        assertThat(kube.sh("kubectl events --for node/node-2"))
+            .contains("RegionFSUnguarded", "exceeded quota"));
     kube.sh("kubectl wait --for=condition=Ready=false --timeout=2m " + kube.podOf("driver", 2));
     kube.onNode(2, "echo bytes >" + MOUNT + "/elsewhere");
     assertThat(homeOf("elsewhere")).isEqualTo("node-1");
@@ -448,10 +443,8 @@ class KubernetesIT {
   }
 
   private void awaitTroubleOfDriver(String text) {
-    awaitPassed(
-        () ->
-            assertThat(kube.inPod(kube.podOf("driver", 2), "cat /tmp/trouble").out())
-                .contains(text));
+    awaitPassed(() ->
+        assertThat(kube.inPod(kube.podOf("driver", 2), "cat /tmp/trouble").out()).contains(text));
   }
 
   @Test
@@ -501,10 +494,9 @@ class KubernetesIT {
     kube.sh(
         "kubectl taint node node-2 ToBeDeletedByClusterAutoscaler=1:NoSchedule; kubectl delete --wait=false "
             + kube.podOf("guard", 2));
-    awaitPassed(
-        () ->
-            assertThat(kube.sh("kubectl events --for node/node-2"))
-                .contains("RegionFSCannotDrain", "cannot move"));
+    awaitPassed(() ->
+        assertThat(kube.sh("kubectl events --for node/node-2"))
+            .contains("RegionFSCannotDrain", "cannot move"));
     assertThat(kube.run(DRAIN + "--timeout=5s").err()).contains("regionfs-guard-node-2");
 
     kube.kube("start", 3);

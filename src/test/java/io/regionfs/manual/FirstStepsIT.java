@@ -35,7 +35,8 @@ class FirstStepsIT {
           regionfs() {
             if [ "$1" = mount ]; then set -- "$@" --state-dir '%s' -o transport=threads; fi
             '%s' "$@"
-          }"""
+          }\
+          """
               .formatted(mounts.stateOf(mount), Shell.REGIONFS);
       ManualScript.of("docs/sharing-memory.md")
           .get(0)

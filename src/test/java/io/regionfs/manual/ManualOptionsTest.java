@@ -175,7 +175,7 @@ class ManualOptionsTest {
   /** The manual has placeholders for values, so a wrong value does not count. */
   private static boolean isMountFlag(String word) {
     try {
-      var unused = MountFlags.parse(List.of(word));
+      var _ = MountFlags.parse(List.of(word));
       return true;
     } catch (IllegalArgumentException e) {
       return !String.valueOf(e.getMessage()).startsWith("unknown mount option");

@@ -25,7 +25,7 @@ public record ManualScript(String heading, List<String> lines) {
       if (line.startsWith("```")) {
         fence = fence.isEmpty() ? line : "";
       } else if (fence.equals("```sh")) {
-        scripts.get(scripts.size() - 1).lines().add(line);
+        scripts.getLast().lines().add(line);
       } else if (fence.isEmpty() && line.matches("##? .*")) {
         scripts.add(new ManualScript(line.replaceFirst("#+ ", ""), new ArrayList<>()));
       }

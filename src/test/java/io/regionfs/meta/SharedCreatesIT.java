@@ -57,7 +57,7 @@ class SharedCreatesIT extends SharedCluster {
     long commands = cluster.counter(1, "metadata", "commands");
     long start = System.nanoTime();
 
-    String unused = run("many", FILES / 2);
+    var _ = run("many", FILES / 2);
 
     long millis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start);
     queries = cluster.counter(1, "metadata", "queries") - queries;

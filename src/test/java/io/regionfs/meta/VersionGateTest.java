@@ -111,12 +111,11 @@ class VersionGateTest {
   void aCommandCannotBeLeftUnused() {
     assertThat(VersionGate.TABLE)
         .filteredOn(row -> row.name().startsWith("Operation.") && row.until() == Until.UNUSED)
-        .allSatisfy(
-            row -> {
-              String field = row.name().substring("Operation.".length());
-              assertThat(Operation.getDescriptor().findFieldByName(field).getContainingOneof())
-                  .isNull();
-            });
+        .allSatisfy(row -> {
+          String field = row.name().substring("Operation.".length());
+          assertThat(Operation.getDescriptor().findFieldByName(field).getContainingOneof())
+              .isNull();
+        });
   }
 
   @Test

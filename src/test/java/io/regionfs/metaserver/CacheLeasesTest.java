@@ -385,11 +385,10 @@ class CacheLeasesTest extends ServiceFixture<ElectedLog> {
   void withoutAPendingChangeOnlyTheLeasesOfNodesAndClientsAreWatched() {
     granted(a, attributes(file));
     done(command(chmod(file, 0600)));
-    await(
-        () -> {
-          pass(100);
-          return time.timers() == 2;
-        });
+    await(() -> {
+      pass(100);
+      return time.timers() == 2;
+    });
   }
 
   @Test

@@ -38,6 +38,7 @@ final class MetadataProbe {
   private MetadataProbe() {}
 
   /** soft|verbs write|read OWN-IP REPLICA... */
+  @SuppressWarnings("MustBeClosedChecker") // the MetadataClient closes its clients
   public static void main(String[] arguments) throws Exception {
     FabricRequest fabric =
         arguments[0].equals("soft") ? FabricRequest.soft() : FabricRequest.auto();

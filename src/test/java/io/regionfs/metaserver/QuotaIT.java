@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -42,7 +43,7 @@ class QuotaIT extends SharedCluster {
     return quotas.stream()
         .map(quota -> (Map<?, ?>) quota)
         .filter(quota -> directory.toString().equals(quota.get("directory")))
-        .mapToLong(quota -> (Long) quota.get(what))
+        .mapToLong(quota -> (Long) Objects.requireNonNull(quota.get(what)))
         .findFirst()
         .orElseThrow();
   }

@@ -254,11 +254,10 @@ class ReplicatedClusterIT extends SharedCluster {
     List<Operation> answered =
         writes.stream().sorted((a, b) -> Long.compare(a.end, b.end)).toList();
     IntStream.range(0, ends.length)
-        .forEach(
-            i -> {
-              ends[i] = answered.get(i).end;
-              newest[i] = Math.max(i == 0 ? 0 : newest[i - 1], answered.get(i).value);
-            });
+        .forEach(i -> {
+          ends[i] = answered.get(i).end;
+          newest[i] = Math.max(i == 0 ? 0 : newest[i - 1], answered.get(i).value);
+        });
     for (Operation read : reads) {
       int at = Arrays.binarySearch(ends, read.start);
       int before = at < 0 ? -at - 2 : at - 1; // the last write answered before the read began

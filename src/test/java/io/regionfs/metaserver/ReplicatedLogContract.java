@@ -116,15 +116,14 @@ public abstract class ReplicatedLogContract {
     for (int caller = 0; caller < 8; caller++) {
       int first = caller * 100;
       Thread thread =
-          new Thread(
-              () -> {
-                for (int i = first; i < first + 100; i++) {
-                  CompletableFuture<Reply> outcome = propose(createFile(i));
-                  synchronized (outcomes) {
-                    outcomes.add(outcome);
-                  }
-                }
-              });
+          new Thread(() -> {
+            for (int i = first; i < first + 100; i++) {
+              CompletableFuture<Reply> outcome = propose(createFile(i));
+              synchronized (outcomes) {
+                outcomes.add(outcome);
+              }
+            }
+          });
       thread.start();
       callers.add(thread);
     }

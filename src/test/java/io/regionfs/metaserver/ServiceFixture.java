@@ -121,7 +121,7 @@ abstract class ServiceFixture<L extends ReplicatedLog> {
     CompletableFuture<Reply> reply = new CompletableFuture<>();
     service.handle(
         Request.newBuilder().setPing(Ping.getDefaultInstance()).build(), reply::complete);
-    var unused = reply.join();
+    var _ = reply.join();
   }
 
   /** The only reply to a request, which may come later. */

@@ -33,7 +33,7 @@ class ServiceMetricsTest {
   private static void call(MetadataService service, Request.Builder request) {
     List<Reply> replies = new CopyOnWriteArrayList<>();
     service.handle(request.build(), replies::add);
-    var unused = ServiceFixture.done(replies);
+    var _ = ServiceFixture.done(replies);
   }
 
   @Test

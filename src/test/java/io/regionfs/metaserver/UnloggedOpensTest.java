@@ -98,11 +98,10 @@ class UnloggedOpensTest extends ServiceFixture<ElectedLog> {
     Membership.Builder renew =
         Membership.newBuilder().setRenew(Renew.newBuilder().setNode(node.id));
     Reply[] reply = new Reply[1];
-    await(
-        () -> {
-          reply[0] = answer(membership(renew));
-          return reply[0].getErrno() == 0;
-        });
+    await(() -> {
+      reply[0] = answer(membership(renew));
+      return reply[0].getErrno() == 0;
+    });
     return reply[0].getRenewed();
   }
 

@@ -123,13 +123,12 @@ class UpgradeTest {
 
   /** Lets the leader look until it reports this. */
   private void awaitReport(int version, String... heldBackBy) {
-    Polling.await(
-        () -> {
-          time.pass(LOOK);
-          ServiceReport report = report();
-          return report.getClusterVersion() == version
-              && report.getHeldBackByList().equals(List.of(heldBackBy));
-        });
+    Polling.await(() -> {
+      time.pass(LOOK);
+      ServiceReport report = report();
+      return report.getClusterVersion() == version
+          && report.getHeldBackByList().equals(List.of(heldBackBy));
+    });
   }
 
   private long fingerprint() {

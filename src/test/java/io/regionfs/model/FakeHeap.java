@@ -15,7 +15,7 @@ public final class FakeHeap implements HeapLimit.Heap {
   public void setFull(boolean full) {
     live = full ? 90 * MIB : 0;
     limit.freed();
-    var unused = limit.admits(MIB);
+    var _ = limit.admits(MIB);
   }
 
   @Override

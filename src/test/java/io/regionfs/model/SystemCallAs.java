@@ -60,11 +60,10 @@ final class SystemCallAs {
     long groups = copy(groups(who), allocated);
     long capabilities = copy(new byte[CAPABILITY_BYTES], allocated);
     Thread thread =
-        new Thread(
-            () -> {
-              become(who, groups, capabilities);
-              errno.set(call(number, words) == -1 ? LibC.errno() : 0);
-            });
+        new Thread(() -> {
+          become(who, groups, capabilities);
+          errno.set(call(number, words) == -1 ? LibC.errno() : 0);
+        });
     thread.start();
     Threads.joinUninterruptibly(thread);
     allocated.forEach(Memory::free);

@@ -51,12 +51,11 @@ class ClusterLocksTest {
   @Test
   void theHolderOfAnAwaitedFileComesFirstThoughItsHostHasLeftItOut() {
     ClusterLocks all = new ClusterLocks(List.of(answer(1, 1, 9, true), answer(2, 80, 5, false)));
-    all.findHolders(
-        (hosts, query) -> {
-          assertThat(hosts).containsExactly(node(2, true));
-          assertThat(query.getLocks().getInodesList()).containsExactly(9L);
-          return List.of(answer(2, 1, 9, false));
-        });
+    all.findHolders((hosts, query) -> {
+      assertThat(hosts).containsExactly(node(2, true));
+      assertThat(query.getLocks().getInodesList()).containsExactly(9L);
+      return List.of(answer(2, 1, 9, false));
+    });
     Locks locks = all.named(10, inodes -> Map.of(9L, ByteString.copyFromUtf8("/renamed")));
     assertThat(locks.uses())
         .extracting(Locks.Use::path, Locks.Use::host, Locks.Use::waits)

@@ -62,19 +62,18 @@ class HoldersIT {
       throws IOException {
     FileMessages.Describe question =
         new FileMessages.Describe((Long) Files.getAttribute(file, "unix:ino"), null, true);
-    awaitPassed(
-        () -> {
-          Locks locks =
-              mounts
-                  .node(Objects.requireNonNull(file.getParent()))
-                  .control()
-                  .ask(ControlCommand.REGION, question)
-                  .locks();
-          assertThat(Objects.requireNonNull(locks).silent()).isEmpty();
-          assertThat(locks.uses())
-              .extracting(use -> use.host() + (use.waits() ? " waits" : " holds"))
-              .isEqualTo(List.of(expected));
-        });
+    awaitPassed(() -> {
+      Locks locks =
+          mounts
+              .node(Objects.requireNonNull(file.getParent()))
+              .control()
+              .ask(ControlCommand.REGION, question)
+              .locks();
+      assertThat(Objects.requireNonNull(locks).silent()).isEmpty();
+      assertThat(locks.uses())
+          .extracting(use -> use.host() + (use.waits() ? " waits" : " holds"))
+          .isEqualTo(List.of(expected));
+    });
   }
 
   @Test
@@ -127,10 +126,9 @@ class HoldersIT {
         awaitUses(mounts, words, "two waits", "waiter waits");
         long self = ProcessHandle.current().pid();
         // top renews its list of members every few seconds
-        awaitPassed(
-            () ->
-                assertThat(mounts.regionfs("top", "-n1", one).succeeded().out())
-                    .containsPattern("waiter +" + self + " +waits +\\d+ s word at 8 >= 2 +/words"));
+        awaitPassed(() ->
+            assertThat(mounts.regionfs("top", "-n1", one).succeeded().out())
+                .containsPattern("waiter +" + self + " +waits +\\d+ s word at 8 >= 2 +/words"));
         mounts.shell.run("python3", "-c", WORD_CALL, one.resolve("words"), ADD, 2, 0).succeeded();
         assertThat(word.get()).isEqualTo(2);
         awaitUses(mounts, words);

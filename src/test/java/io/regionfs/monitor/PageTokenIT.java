@@ -59,15 +59,15 @@ class PageTokenIT {
     String evicting =
         """
         cd "$0" && mkdir -m 755 open && mkdir -m 700 closed closed/patients &&
-          setfattr -n user.regionfs.evict -v lru open closed/patients && echo x >closed/patients/a""";
+          setfattr -n user.regionfs.evict -v lru open closed/patients && echo x >closed/patients/a\
+        """;
     mounts.shell.run("sh", "-c", evicting, mnt).succeeded();
-    Polling.awaitPassed(
-        () -> {
-          assertThat(read(url.replace("/?", "/now.json?"))).contains("patients");
-          assertThat(read("http://" + metrics + "/metrics"))
-              .contains("directory=\"/open\"", "directory=\"private-")
-              .doesNotContain("patients");
-        });
+    Polling.awaitPassed(() -> {
+      assertThat(read(url.replace("/?", "/now.json?"))).contains("patients");
+      assertThat(read("http://" + metrics + "/metrics"))
+          .contains("directory=\"/open\"", "directory=\"private-")
+          .doesNotContain("patients");
+    });
 
     assertThat(urlIn(mounts.regionfs("restart", mnt))).isEqualTo(url);
     needsItsToken(mounts, url, mounts.stateOf(mnt));

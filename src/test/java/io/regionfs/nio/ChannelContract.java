@@ -280,7 +280,7 @@ public interface ChannelContract {
       assertThat(Thread.interrupted()).isTrue();
       assertThat(stream.read()).isEqualTo('b');
     } finally {
-      boolean unused = Thread.interrupted();
+      var _ = Thread.interrupted();
     }
   }
 }

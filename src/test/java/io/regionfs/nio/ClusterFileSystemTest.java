@@ -136,14 +136,13 @@ class ClusterFileSystemTest {
     Path target = Files.writeString(one.getPath("/config"), "old");
     AtomicInteger left = new AtomicInteger(300);
     Future<?> replacing =
-        others.submit(
-            () -> {
-              while (left.decrementAndGet() > 0) {
-                Path next = Files.writeString(one.getPath("/next"), "new");
-                Files.move(next, target, StandardCopyOption.ATOMIC_MOVE);
-              }
-              return null;
-            });
+        others.submit(() -> {
+          while (left.decrementAndGet() > 0) {
+            Path next = Files.writeString(one.getPath("/next"), "new");
+            Files.move(next, target, StandardCopyOption.ATOMIC_MOVE);
+          }
+          return null;
+        });
     while (left.get() > 0) {
       assertThat(Files.readString(two.getPath("/config"))).isIn("old", "new");
       assertThat(Files.size(two.getPath("/config"))).isEqualTo(3);
@@ -196,11 +195,10 @@ class ClusterFileSystemTest {
     try (FileChannel here = FileChannel.open(file, StandardOpenOption.WRITE)) {
       FileLock held = here.lock();
       Future<Boolean> waiting =
-          others.submit(
-              () -> {
-                assertThatThrownBy(there::lock).isInstanceOf(AsynchronousCloseException.class);
-                return Thread.currentThread().isInterrupted();
-              });
+          others.submit(() -> {
+            assertThatThrownBy(there::lock).isInstanceOf(AsynchronousCloseException.class);
+            return Thread.currentThread().isInterrupted();
+          });
       Polling.await(() -> !two.locks().isEmpty());
       there.close();
       assertThat(waiting.get(DEADLINE_SECONDS, TimeUnit.SECONDS)).isFalse();
@@ -262,10 +260,9 @@ class ClusterFileSystemTest {
         .isInstanceOf(AccessDeniedException.class);
     assertThatThrownBy(() -> Files.delete(user.getPath("/readable")))
         .isInstanceOf(AccessDeniedException.class);
-    assertThatThrownBy(
-            () ->
-                Files.setPosixFilePermissions(
-                    user.getPath("/readable"), PosixFilePermissions.fromString("rwxrwxrwx")))
+    assertThatThrownBy(() ->
+            Files.setPosixFilePermissions(
+                user.getPath("/readable"), PosixFilePermissions.fromString("rwxrwxrwx")))
         .isInstanceOf(FileSystemException.class)
         .hasMessageContaining("Operation not permitted");
   }
@@ -350,7 +347,7 @@ class ClusterFileSystemTest {
             start.await();
             return Files.copy(file, target);
           };
-      var unused = others.invokeAll(List.of(copy, copy));
+      var _ = others.invokeAll(List.of(copy, copy));
       assertThat(target).hasContent("x");
     }
   }

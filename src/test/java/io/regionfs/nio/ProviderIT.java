@@ -97,14 +97,13 @@ class ProviderIT
     Path own = Files.createDirectory(mount.resolve("published"));
     Path current = Files.writeString(own.resolve("current"), "version");
     FutureTask<String> reads =
-        new FutureTask<>(
-            () -> {
-              StringBuilder all = new StringBuilder();
-              for (int i = 0; i < 20; i++) {
-                all.append(Files.readString(cluster.getPath("/published/current")));
-              }
-              return all.toString();
-            });
+        new FutureTask<>(() -> {
+          StringBuilder all = new StringBuilder();
+          for (int i = 0; i < 20; i++) {
+            all.append(Files.readString(cluster.getPath("/published/current")));
+          }
+          return all.toString();
+        });
     for (int i = 0; !reads.isDone(); i++) {
       assertThat(i).as("versions that have passed the reader").isLessThan(10_000);
       Files.move(

@@ -165,6 +165,7 @@ public interface TreeContract {
   }
 
   @Test
+  @SuppressWarnings("DistinctVarargsChecker") // also onto itself
   default void copies() throws IOException {
     Path file = Files.writeString(at("file"), "content");
     FileTime old = FileTime.from(Instant.ofEpochSecond(1_000_000_000));
@@ -210,6 +211,7 @@ public interface TreeContract {
   }
 
   @Test
+  @SuppressWarnings("DistinctVarargsChecker") // also onto itself
   default void moves() throws IOException {
     Path file = Files.writeString(at("file"), "1");
     Files.createDirectories(at("a/b"));

@@ -29,7 +29,7 @@ public interface WatchContract {
     WatchKey key = Objects.requireNonNull(service.poll(30, TimeUnit.SECONDS), "no event came");
     var events = key.pollEvents();
     assertThat(key.reset()).isTrue();
-    return events.get(events.size() - 1);
+    return events.getLast();
   }
 
   private static void expect(WatchService service, WatchEvent.Kind<?> kind, String name)

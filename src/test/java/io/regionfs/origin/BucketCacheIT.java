@@ -186,9 +186,8 @@ class BucketCacheIT {
       Collections.shuffle(names, new Random(readers.size()));
       Runnable epoch =
           () ->
-              names.forEach(
-                  name ->
-                      assertThat(mount.resolve("c/" + name)).hasBinaryContent(objects.get(name)));
+              names.forEach(name ->
+                  assertThat(mount.resolve("c/" + name)).hasBinaryContent(objects.get(name)));
       FutureTask<Boolean> reader = new FutureTask<>(epoch, true);
       new Thread(reader).start();
       readers.add(reader);

@@ -161,7 +161,7 @@ class PrivateCopyIT {
                 $rule change 2$seed plain /tmp/m/data; regionfs save /tmp/m saved.tar'
               """);
       assertThat(second.err()).contains("loading generation").doesNotContain("newer than");
-      Shell.Result unused =
+      var _ =
           inJobs(
               hosts,
               "job --hosts gpu01 'regionfs load saved.tar /tmp/m; $rule same plain /tmp/m/data'");
@@ -190,7 +190,7 @@ class PrivateCopyIT {
   }
 
   private void asUser(ClusterFixture cluster, String script) throws Exception {
-    String unused = onHost(cluster, cluster.directory + "/work", script);
+    var _ = onHost(cluster, cluster.directory + "/work", script);
   }
 
   /** $R is the program. $one and $two are the cache in the mounts of both hosts. */

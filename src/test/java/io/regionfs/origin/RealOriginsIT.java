@@ -144,7 +144,7 @@ class RealOriginsIT {
     for (String name : List.of("longer", "shorter")) {
       replace(name, 'a', 5 * MIB);
     }
-    var unused = mountRclone("--allow-other");
+    var _ = mountRclone("--allow-other");
     assertThat(add().out()).contains("5 files");
     assertThat(readAs(1234, "mnt/cache/sub/small").succeeded().out()).isEqualTo("public\n");
 
@@ -174,7 +174,7 @@ class RealOriginsIT {
   void theThreadThatHasListedADirectoryAsksOnceForEachFileInThatOrder() throws Exception {
     assumeThat(Path.of("/usr/bin/strace")).as("strace").exists();
     sh("mkdir served/d; touch -d yesterday $(seq -f served/d/sample%g 150)");
-    var unused = mountRclone("--allow-other");
+    var _ = mountRclone("--allow-other");
     mounts.mount(mnt).succeeded();
     Path log = mounts.directory.resolve("calls");
     long node = mounts.node(mnt).pid();

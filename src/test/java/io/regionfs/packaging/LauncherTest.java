@@ -168,11 +168,11 @@ class LauncherTest {
   @Test
   void javaHomeHasPrecedenceUnlessItIsTooOld() throws Exception {
     String home = "JAVA_HOME=" + top.resolve("other");
-    makeJava("other", 17);
+    makeJava("other", 26);
     assertThat(launch("mount -f", home))
         .contains("other/bin/java ", C1)
         .doesNotContain(CACHE, "aot*");
-    makeJava("other", 11);
+    makeJava("other", 24);
     assertThat(launch("mount -f", home)).contains("lib/runtime/bin/java ", CACHE);
   }
 

@@ -31,8 +31,7 @@ class PublishedLibraryIT extends CommonCluster {
         <artifactId>visitors</artifactId>
         <version>1</version>
         <properties>
-          <maven.compiler.source>17</maven.compiler.source>
-          <maven.compiler.target>17</maven.compiler.target>
+          <maven.compiler.release>25</maven.compiler.release>
           <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
         </properties>
         <dependencies>
@@ -47,11 +46,11 @@ class PublishedLibraryIT extends CommonCluster {
             <!-- The versions that this build has fetched. -->
             <plugin>
               <artifactId>maven-resources-plugin</artifactId>
-              <version>3.3.1</version>
+              <version>3.5.0</version>
             </plugin>
             <plugin>
               <artifactId>maven-compiler-plugin</artifactId>
-              <version>3.14.0</version>
+              <version>3.16.0</version>
               <configuration>
                 <showWarnings>true</showWarnings>
                 <compilerArgs>
@@ -116,7 +115,7 @@ class PublishedLibraryIT extends CommonCluster {
             project,
             "-Dmaven.repo.local=" + project.resolve("repository"),
             "compile",
-            "org.apache.maven.plugins:maven-dependency-plugin:3.9.0:build-classpath",
+            "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath",
             "-Dmdep.outputFile=" + dependencies)
         .succeeded();
     String jars = Files.readString(dependencies);

@@ -100,8 +100,7 @@ class ChangingFilesTest extends PersistFixture {
     write("step-1", 2 << 20);
     Target busy = new SteppedTarget(target, any -> buffers.forEach(MappedRows::add));
     ScheduledExecutorService ranks = Executors.newSingleThreadScheduledExecutor();
-    var unused =
-        ranks.scheduleAtFixedRate(() -> buffers.forEach(MappedRows::add), 0, 50, MILLISECONDS);
+    var _ = ranks.scheduleAtFixedRate(() -> buffers.forEach(MappedRows::add), 0, 50, MILLISECONDS);
     try {
       assertThat(persist(tree, busy, keeping(1)).manifest().tornPaths()).hasSameSizeAs(buffers);
     } finally {
@@ -139,14 +138,13 @@ class ChangingFilesTest extends PersistFixture {
     write("spool/0", 10);
     AtomicBoolean ended = new AtomicBoolean();
     FutureTask<Integer> renames =
-        new FutureTask<>(
-            () -> {
-              int number = 0;
-              for (; !ended.get(); number++) {
-                Files.move(tree.resolve("spool/" + number), tree.resolve("spool/" + (number + 1)));
-              }
-              return number;
-            });
+        new FutureTask<>(() -> {
+          int number = 0;
+          for (; !ended.get(); number++) {
+            Files.move(tree.resolve("spool/" + number), tree.resolve("spool/" + (number + 1)));
+          }
+          return number;
+        });
     DaemonThreads.start(renames, "renames");
     try (Persister persister = new Persister(tree, target, keeping(1))) {
       assertThat(persister.persist(new Progress()).manifest().files()).hasSize(2);

@@ -102,7 +102,7 @@ final class CheckpointJob implements AutoCloseable {
       }
     }
     List<String> log = Files.readAllLines(directory.resolve("log"));
-    int last = Integer.parseInt(log.get(log.size() - 1));
+    int last = Integer.parseInt(log.getLast());
     assertThat(complete).contains(last);
     return last;
   }

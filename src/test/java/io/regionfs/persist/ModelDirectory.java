@@ -109,13 +109,12 @@ final class ModelDirectory {
 
   List<FileStatus> statuses() {
     List<FileStatus> all = new ArrayList<>();
-    nodes.forEach(
-        (name, node) -> {
-          var stat =
-              new FileStat(
-                  node.type, 0, 0, node.size, 0, 1, 2, 0, 0, 0, now, node.modified, node.changed);
-          all.add(new FileStatus(name, stat, "", node.isOpen));
-        });
+    nodes.forEach((name, node) -> {
+      var stat =
+          new FileStat(
+              node.type, 0, 0, node.size, 0, 1, 2, 0, 0, 0, now, node.modified, node.changed);
+      all.add(new FileStatus(name, stat, "", node.isOpen));
+    });
     return all;
   }
 

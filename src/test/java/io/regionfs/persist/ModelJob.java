@@ -96,7 +96,7 @@ final class ModelJob {
   Optional<Save> lastWholeIn(Map<String, Content> found) {
     return saves.stream()
         .filter(save -> save.isWholeIn(found))
-        .max(Comparator.comparing(Save::step));
+        .max(Comparator.comparingInt(Save::step));
   }
 
   int stepIn(Map<String, Content> found) {
@@ -184,14 +184,12 @@ final class ModelJob {
       save.files.addAll(own);
       String written = layout == Layout.RENAME ? shard.replace("step-", "tmp-") : shard;
       actions.add(() -> directory.write(written, firstPartOf(written), true).host = host);
-      ends.add(
-          () -> {
-            for (String file :
-                own.size() > 1 ? List.of(written + ".rng", written) : List.of(written)) {
-              directory.write(file, file.equals(written) ? bytes : 100, false).save = save.number;
-              directory.get(file).host = host;
-            }
-          });
+      ends.add(() -> {
+        for (String file : own.size() > 1 ? List.of(written + ".rng", written) : List.of(written)) {
+          directory.write(file, file.equals(written) ? bytes : 100, false).save = save.number;
+          directory.get(file).host = host;
+        }
+      });
     }
     actions.addAll(ends.subList(0, ranks - 1));
     boolean marksEarly = layout == Layout.DEEPSPEED && ranks > 1;
@@ -206,16 +204,15 @@ final class ModelJob {
         Collections.nCopies(
             hasSlowRank ? random.nextInt(40) : 1, () -> directory.append(slow, 1000, true)));
     actions.add(ends.get(ranks - 1));
-    actions.add(
-        () -> {
-          if (!marksEarly) {
-            mark.run();
-          }
-          if (rotates && !layout.isInPlace()) {
-            directory.remove(home(of - 1));
-          }
-          isSaving = false;
-        });
+    actions.add(() -> {
+      if (!marksEarly) {
+        mark.run();
+      }
+      if (rotates && !layout.isInPlace()) {
+        directory.remove(home(of - 1));
+      }
+      isSaving = false;
+    });
     if (hasLateFile) {
       String late = FileNames.parent(save.files.get(0)).replaceFirst("(?<=.)$", "/") + "ema";
       idle(random.nextInt(16));

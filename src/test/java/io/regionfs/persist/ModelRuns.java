@@ -156,11 +156,10 @@ final class ModelRuns {
     Set<String> logs = assessor.activity.logs();
     List<Manifest.Entry> entries =
         directory.nodes.keySet().stream()
-            .flatMap(
-                name ->
-                    lost.containsKey(name) || isBlocked(name)
-                        ? stored(name).stream()
-                        : Stream.of(directory.entry(name, pass, logs.contains(name), tears)))
+            .flatMap(name ->
+                lost.containsKey(name) || isBlocked(name)
+                    ? stored(name).stream()
+                    : Stream.of(directory.entry(name, pass, logs.contains(name), tears)))
             .toList();
     Manifest.Assessment state = verdict.assessment();
     var header =
@@ -194,7 +193,7 @@ final class ModelRuns {
     busy.clear();
     busy.addAll(Lists.only(directory.nodes.keySet(), name -> directory.get(name).isMapped));
     for (String name : busy) {
-      var unused = verdict();
+      var _ = verdict();
       Activity.Seen file = Objects.requireNonNull(assessor.activity.seen.get(name));
       file.isLog = file.looksLikeLog();
     }

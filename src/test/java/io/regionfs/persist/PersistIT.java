@@ -141,10 +141,9 @@ class PersistIT {
 
   private void awaitGenerations(String target) throws IOException {
     int before = Files.readString(log(target)).length();
-    Polling.awaitPassed(
-        () ->
-            assertThat(Files.readString(log(target)).substring(before))
-                .containsSubsequence("Persisted", "Persisted"));
+    Polling.awaitPassed(() ->
+        assertThat(Files.readString(log(target)).substring(before))
+            .containsSubsequence("Persisted", "Persisted"));
   }
 
   private void killPersist() {
@@ -255,12 +254,17 @@ class PersistIT {
   @ValueSource(strings = {"trap \"\" TERM", "sleep 5"})
   @Tag("full")
   void aSaveThatRunHasEndedIsInDoubtWhateverItsScriptReturns(String step) throws Exception {
-    String job =
-        """
-        regionfs run /tmp/m --hosts gpu01 --memory 32M --persist ck=saved --persist-quiet-time 1h --grace 1s -- sh -c '
-          (seq 400000; %s; kill $PPID; exec sleep 600) >/tmp/m/ck/shard & wait'""";
     try (SshHosts hosts = new SshHosts(1)) {
-      assertThat(hosts.on("gpu01", job.formatted(step)).err())
+      assertThat(
+              hosts
+                  .on(
+                      "gpu01",
+                      """
+                      regionfs run /tmp/m --hosts gpu01 --memory 32M --persist ck=saved --persist-quiet-time 1h --grace 1s -- sh -c '
+                        (seq 400000; %s; kill $PPID; exec sleep 600) >/tmp/m/ck/shard & wait'\
+                      """
+                          .formatted(step))
+                  .err())
           .containsPattern("1 file.*; (recent|partial)");
     }
   }
@@ -273,7 +277,8 @@ class PersistIT {
         cd "$1"; mkdir -p job/step; echo x >job/step/shard; chmod 500 job job/step
         $plain "$0" persist job disk
         $plain "$0" load --overwrite disk job
-        stat -c %a job job/step""";
+        stat -c %a job job/step\
+        """;
     assertThat(shell.run("sh", "-ec", script, Shell.REGIONFS, top).succeeded().out())
         .endsWith("500\n500\n");
   }
@@ -286,7 +291,8 @@ class PersistIT {
         """
         cd "$1"; mkdir job disk; seq 400000 >job/shard
         mount -t tmpfs -o size=1m small disk
-        "$0" persist job disk""";
+        "$0" persist job disk\
+        """;
     Shell.Result result = shell.run("unshare", "-rm", "sh", "-ec", script, Shell.REGIONFS, top);
     assertThat(result.exit()).isOne();
     assertThat(result.err()).contains("make room in the target");
@@ -305,7 +311,8 @@ class PersistIT {
           """
           job 'trap "" USR1; echo warned >/tmp/m/ck/state; kill -USR1 $PPID
             until [ -e saved/manifests/00000002.jsonl ]; do sleep 0.1; done
-            echo ended >>/tmp/m/ck/state; exit 7'""";
+            echo ended >>/tmp/m/ck/state; exit 7'\
+          """;
       assertThat(hosts.on("gpu01", job + warned).exit()).isEqualTo(7);
 
       Shell.Result unsaved =

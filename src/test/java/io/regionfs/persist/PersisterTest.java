@@ -104,15 +104,14 @@ class PersisterTest extends PersistFixture {
     Map<String, Long> checkpoint = contents(tree);
     AtomicBoolean ended = new AtomicBoolean();
     FutureTask<Integer> spool =
-        new FutureTask<>(
-            () -> {
-              int number = 0;
-              for (; !ended.get(); number++) {
-                Files.writeString(tree.resolve("tmp" + number), "x");
-                Files.deleteIfExists(tree.resolve("tmp" + (number - 200)));
-              }
-              return number;
-            });
+        new FutureTask<>(() -> {
+          int number = 0;
+          for (; !ended.get(); number++) {
+            Files.writeString(tree.resolve("tmp" + number), "x");
+            Files.deleteIfExists(tree.resolve("tmp" + (number - 200)));
+          }
+          return number;
+        });
     DaemonThreads.start(spool, "spool");
     try {
       Polling.await("a full spool", () -> countNames() > 150);
@@ -138,13 +137,12 @@ class PersisterTest extends PersistFixture {
       persist();
     }
     write("shard", LARGE);
-    assertThatThrownBy(
-            () ->
-                persistWith(
-                    "after write.*",
-                    any -> {
-                      throw new IOException("killed");
-                    }))
+    assertThatThrownBy(() ->
+            persistWith(
+                "after write.*",
+                any -> {
+                  throw new IOException("killed");
+                }))
         .hasMessage("killed");
     int room = target.list(Keys.FILES).size();
     Target small =

@@ -204,12 +204,11 @@ class PlainDirectoryComparisonTest {
       Map<String, Content> whole = contentsOf(chosen.whole());
       assertThat(states)
           .as("a state of the plain directory: %s", story)
-          .anyMatch(
-              state ->
-                  state.equals(whole)
-                      || (!lost.isEmpty()
-                          && without(state, lost).equals(without(whole, lost))
-                          && job.stepIn(state) == job.stepIn(whole)));
+          .anyMatch(state ->
+              state.equals(whole)
+                  || (!lost.isEmpty()
+                      && without(state, lost).equals(without(whole, lost))
+                      && job.stepIn(state) == job.stepIn(whole)));
       Set<String> leftOut =
           new HashSet<>(without(whole, contentsOf(chosen.manifest()).keySet()).keySet());
       if (!leftOut.isEmpty()) {
@@ -217,10 +216,9 @@ class PlainDirectoryComparisonTest {
         assertThat(directory).as("%s", story).matches(job.top + "(checkpoint|step)-\\d+");
         assertThat(leftOut)
             .as("one directory without a marker: %s", story)
-            .allMatch(
-                name ->
-                    FileNames.isIn(name, directory)
-                        && !name.endsWith(layout.marker.replaceFirst(".*/", "/")));
+            .allMatch(name ->
+                FileNames.isIn(name, directory)
+                    && !name.endsWith(layout.marker.replaceFirst(".*/", "/")));
       }
     }
 
@@ -229,7 +227,7 @@ class PlainDirectoryComparisonTest {
      */
     void requireLastWholeCopies(List<Manifest> kept) {
       assertThat(kept).as("%s", story).hasSizeLessThanOrEqualTo(job.buffer.isEmpty() ? 7 : 9);
-      Manifest newest = kept.get(kept.size() - 1);
+      Manifest newest = kept.getLast();
       Predicate<Manifest> hasWholeBuffer =
           one ->
               one.files().stream().anyMatch(f -> f.name().equals(job.buffer) && f.tear() == null);

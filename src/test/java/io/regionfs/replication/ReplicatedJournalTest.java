@@ -102,7 +102,7 @@ class ReplicatedJournalTest {
 
   /** The commands stay in the journal for as long as the primary goes on without a commit. */
   private void delayBatches() {
-    var unused =
+    var _ =
         cluster
             .environment()
             .schedule(Duration.ofMillis(700), drop(primary, ReplicatedJournalTest::isBatch));
@@ -213,7 +213,7 @@ class ReplicatedJournalTest {
     if (random.nextInt(4) > 0) {
       delayBatches();
     }
-    var unused = work();
+    var _ = work();
     cluster.pass(Duration.ofNanos(random.nextLong(50_000_000)));
     Runnable reconnect = cluster.network.isolate(primary.name);
     cluster.pass(Duration.ofMillis(50)); // nothing that needs another host may return now
@@ -264,18 +264,17 @@ class ReplicatedJournalTest {
     CompletableFuture<Void> ended = new CompletableFuture<>();
     primary
         .process()
-        .execute(
-            () -> {
-              worker = Thread.currentThread();
-              try {
-                while (!stopped) {
-                  model.change(primary.files());
-                }
-              } catch (FsException e) {
-                cluster.tell("the program ends: " + e);
-              }
-              ended.complete(null);
-            });
+        .execute(() -> {
+          worker = Thread.currentThread();
+          try {
+            while (!stopped) {
+              model.change(primary.files());
+            }
+          } catch (FsException e) {
+            cluster.tell("the program ends: " + e);
+          }
+          ended.complete(null);
+        });
     return ended;
   }
 
@@ -331,8 +330,7 @@ class ReplicatedJournalTest {
     awaitLeaseEnd(primary);
     Delegated.Builder release =
         Delegated.newBuilder().setNode(primary.id().value()).setAllReturned(true);
-    var unused =
-        third.metadata().delegationService().send(Operation.newBuilder().setDelegated(release));
+    var _ = third.metadata().delegationService().send(Operation.newBuilder().setDelegated(release));
 
     passBatches.run();
     healPrimary.run();
@@ -407,15 +405,14 @@ class ReplicatedJournalTest {
   void aBackupThatIsTooOldGetsEachFileByCalls() throws Exception {
     start(2, 2, 4);
     NodeHost backup = cluster.nodes.get(1);
-    var unused =
-        cluster.network.intercept(
-            (call, responder, next) -> {
-              Request.Builder request = call.request().toBuilder();
-              if (call.to().equals(backup.name) && request.getHome().hasJournal()) {
-                request.getHomeBuilder().clearJournal();
-              }
-              next.handle(request.build(), responder);
-            });
+    var _ =
+        cluster.network.intercept((call, responder, next) -> {
+          Request.Builder request = call.request().toBuilder();
+          if (call.to().equals(backup.name) && request.getHome().hasJournal()) {
+            request.getHomeBuilder().clearJournal();
+          }
+          next.handle(request.build(), responder);
+        });
 
     for (int i = 0; i < 10; i++) {
       model.change(primary.files());

@@ -17,7 +17,7 @@ class LockRecordsTest {
       LockRecords records = new LockRecords(table);
       records.taken(new LockRecords.Lock(7, owner, range, 100, false));
       records.lost(owner);
-      var unused = records.waiting(wait);
+      var _ = records.waiting(wait);
 
       LockRecords next = new LockRecords(table);
       assertThat(next.inherited())

@@ -108,9 +108,8 @@ class MountRecordsTest {
     crash();
     records
         .requests()
-        .resolveSent(
-            (client, number) ->
-                number == 1 ? Outcome.done(8) : number == 2 ? Outcome.NOT_DONE : Outcome.UNKNOWN);
+        .resolveSent((client, number) ->
+            number == 1 ? Outcome.done(8) : number == 2 ? Outcome.NOT_DONE : Outcome.UNKNOWN);
     crash();
     assertThat(records.requests().begin(2, Change.CREATE).earlierOutcome())
         .isEqualTo(Outcome.done(8));
@@ -151,7 +150,7 @@ class MountRecordsTest {
     Layout raised = Layout.plain(home).withVersion(5);
     for (long request : new long[] {2, 4}) {
       RequestRecords.Progress progress = records.requests().begin(request, Change.APPEND);
-      long unused = progress.appending(1);
+      var _ = progress.appending(1);
       progress.attemptingAt(request == 2 ? home : new NodeId(8));
       progress.attemptingAt(home);
     }
@@ -204,7 +203,7 @@ class MountRecordsTest {
     try (var waiting = records.requests().begin(4, Change.WORD)) {
       assertThat(waiting.changingWordAt(new NodeId(3))).isNotEqualTo(id);
       waiting.onWordChanged(-7);
-      var unused = waiting.keepRecord();
+      var _ = waiting.keepRecord();
     }
     crash();
     var sent = Objects.requireNonNull(records.requests().begin(2, Change.WORD).earlierWordChange());

@@ -64,14 +64,13 @@ class RestartIT {
     try (RandomAccessFile file = new RandomAccessFile(mnt.resolve("f").toFile(), "rw")) {
       Files.delete(mnt.resolve("f"));
       file.write(1);
-      assertThatThrownBy(
-              () ->
-                  first
-                      .control()
-                      .ask(
-                          ControlCommand.RESTART,
-                          new RestartMessages.Restart(
-                              List.of("false"), List.of("mount"), null, ClusterVersion.LATEST)))
+      assertThatThrownBy(() ->
+              first
+                  .control()
+                  .ask(
+                      ControlCommand.RESTART,
+                      new RestartMessages.Restart(
+                          List.of("false"), List.of("mount"), null, ClusterVersion.LATEST)))
           .hasMessageContaining("goes on");
       List<String> options = first.control().ask(ControlCommand.RUNNING).commandLine();
       assertThatThrownBy(() -> Remount.of(options, List.of("ro")))

@@ -56,7 +56,7 @@ class WatchdogTest {
   void theTimeOfASuspendedJobDoesNotCount() throws Exception {
     crashWithNextNode("exec sleep 600");
     LibC.INSTANCE.kill((int) shell.pid(), SIGSTOP);
-    var unused = shell.waitFor(2500, TimeUnit.MILLISECONDS);
+    var _ = shell.waitFor(2500, TimeUnit.MILLISECONDS);
     LibC.INSTANCE.kill((int) shell.pid(), SIGCONT);
 
     await(() -> !Files.readString(file("log")).isEmpty());

@@ -370,14 +370,13 @@ public abstract class RpcContract {
       Queue<Throwable> ends = new ConcurrentLinkedQueue<>();
       for (int i = 0; i < 3; i++) {
         Thread thread =
-            new Thread(
-                () -> {
-                  try {
-                    client.call(request(9), Duration.ofHours(1));
-                  } catch (InterruptedException | RpcException e) {
-                    ends.add(e);
-                  }
-                });
+            new Thread(() -> {
+              try {
+                client.call(request(9), Duration.ofHours(1));
+              } catch (InterruptedException | RpcException e) {
+                ends.add(e);
+              }
+            });
         thread.start();
         interrupted.add(thread);
       }

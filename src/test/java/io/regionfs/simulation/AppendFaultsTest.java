@@ -38,14 +38,13 @@ class AppendFaultsTest extends WorstMoments {
       List<Network.Call> sent = cluster.network.record(handOver);
       Runnable deliver = cluster.network.hold(handOver);
       var appended =
-          cluster.runInBackground(
-              () -> {
-                cluster.eventually(() -> assertThat(sent).isNotEmpty());
-                cluster.scheduler.after(Duration.ofSeconds(3).toNanos(), deliver);
-                writer.write(open, 0, 8, 2, true);
-              });
+          cluster.runInBackground(() -> {
+            cluster.eventually(() -> assertThat(sent).isNotEmpty());
+            cluster.scheduler.after(Duration.ofSeconds(3).toNanos(), deliver);
+            writer.write(open, 0, 8, 2, true);
+          });
 
-      var unused = cluster.operator().move(file, home, target.name);
+      var _ = cluster.operator().move(file, home, target.name);
 
       assertThat(cluster.join(appended)).isTrue();
       assertThat(writer.read(open, 0, 32)).containsExactly(1, 2);
@@ -124,14 +123,13 @@ class AppendFaultsTest extends WorstMoments {
   }
 
   private Runnable refuseAsBusy(Predicate<Network.Call> which) {
-    return cluster.network.intercept(
-        (call, responder, next) -> {
-          if (which.test(call)) {
-            responder.reply(Reply.newBuilder().setErrno(Errno.EAGAIN.code()).build());
-          } else {
-            next.handle(call.request(), responder);
-          }
-        });
+    return cluster.network.intercept((call, responder, next) -> {
+      if (which.test(call)) {
+        responder.reply(Reply.newBuilder().setErrno(Errno.EAGAIN.code()).build());
+      } else {
+        next.handle(call.request(), responder);
+      }
+    });
   }
 
   @Test
@@ -200,9 +198,8 @@ class AppendFaultsTest extends WorstMoments {
   }
 
   private Runnable loseAnswers(Predicate<Network.Call> which) {
-    return cluster.network.intercept(
-        (call, responder, next) ->
-            next.handle(call.request(), which.test(call) ? reply -> {} : responder));
+    return cluster.network.intercept((call, responder, next) ->
+        next.handle(call.request(), which.test(call) ? reply -> {} : responder));
   }
 
   private void awaitHome(InodeId file, NodeHost host) {
@@ -312,7 +309,7 @@ class AppendFaultsTest extends WorstMoments {
     Program writer = new Program(nodes.get(local ? 0 : 1));
     try (OpenFile open = open(writer.node, file)) {
       writer.write(open, 0, 8, 1, true);
-      var unused = cluster.operator().move(file, cluster.nodes.get(0).id(), target.name);
+      var _ = cluster.operator().move(file, cluster.nodes.get(0).id(), target.name);
       Predicate<Network.Call> first =
           atHome(call -> call.getInode() == file.value())
               .and(call -> call.to().equals(target.name));
@@ -344,8 +341,7 @@ class AppendFaultsTest extends WorstMoments {
                   .and(call -> call.from().equals(cluster.nodes.get(1).name)));
       var appended = cluster.runInBackground(() -> writer.write(open, 0, bytes, 2, true));
       cluster.pass(Duration.ofMillis(500));
-      var unused =
-          cluster.operator().move(file, cluster.nodes.get(0).id(), cluster.nodes.get(2).name);
+      var _ = cluster.operator().move(file, cluster.nodes.get(0).id(), cluster.nodes.get(2).name);
       assertThat(appended).isNotDone();
       answer.run();
 
@@ -365,7 +361,7 @@ class AppendFaultsTest extends WorstMoments {
       var appending = cluster.runInBackground(() -> writer.write(open, 0, 8, 2, true));
       cluster.pass(Duration.ofSeconds(1));
       NodeHost fresh = cluster.add(AMPLE_BYTES, "dirsync");
-      var unused = cluster.operator().move(file, cluster.nodes.get(0).id(), fresh.name);
+      var _ = cluster.operator().move(file, cluster.nodes.get(0).id(), fresh.name);
       deliver.run();
       cluster.join(appending);
       assertThat(writer.read(open, 0, 32)).containsExactly(1, 2);
@@ -386,7 +382,7 @@ class AppendFaultsTest extends WorstMoments {
       cluster.pass(Duration.ofSeconds(1));
       home.kill();
       cluster.startAgain(home);
-      var unused = cluster.operator().move(file, home.id(), target.name);
+      var _ = cluster.operator().move(file, home.id(), target.name);
       deliver.run();
 
       assertThat(cluster.join(acknowledged)).isTrue();
@@ -410,18 +406,16 @@ class AppendFaultsTest extends WorstMoments {
         OpenFile remote = open(writer.node, file)) {
       busy.write(local, 0, 8, 1, true);
       Runnable speedUp =
-          cluster.network.intercept(
-              (call, responder, next) ->
-                  cluster.scheduler.after(
-                      call.request().getHome().getCopy() == 0 ? 0 : 200_000_000,
-                      () -> next.handle(call.request(), responder)));
+          cluster.network.intercept((call, responder, next) ->
+              cluster.scheduler.after(
+                  call.request().getHome().getCopy() == 0 ? 0 : 200_000_000,
+                  () -> next.handle(call.request(), responder)));
       var appending =
-          cluster.runInBackground(
-              () -> {
-                for (int i = 0; i < 50; i++) {
-                  busy.write(local, 0, 8, 1, true);
-                }
-              });
+          cluster.runInBackground(() -> {
+            for (int i = 0; i < 50; i++) {
+              busy.write(local, 0, 8, 1, true);
+            }
+          });
       cluster.pass(Duration.ofSeconds(1));
       var acknowledged = cluster.inBackground(() -> appendSecond(writer, remote));
       cluster.pass(Duration.ofMillis(1800));
@@ -454,23 +448,21 @@ class AppendFaultsTest extends WorstMoments {
       writer.write(remote, 0, 8, 1, true);
       Set<Thread> patient = new HashSet<>();
       Runnable speedUp =
-          cluster.network.intercept(
-              (call, responder, next) -> {
-                long millis = call.request().getHome().getCopy() != 0 ? 200 : 0;
-                cluster.scheduler.after(
-                    Duration.ofMillis(patient.contains(Thread.currentThread()) ? 300 : millis)
-                        .toNanos(),
-                    () -> next.handle(call.request(), responder));
-              });
+          cluster.network.intercept((call, responder, next) -> {
+            long millis = call.request().getHome().getCopy() != 0 ? 200 : 0;
+            cluster.scheduler.after(
+                Duration.ofMillis(patient.contains(Thread.currentThread()) ? 300 : millis)
+                    .toNanos(),
+                () -> next.handle(call.request(), responder));
+          });
       List<CompletableFuture<Boolean>> busy =
           List.of(appendOften(home, local), appendOften(writer, remote));
       cluster.pass(Duration.ofSeconds(1));
       var acknowledged =
-          cluster.inBackground(
-              () -> {
-                patient.add(Thread.currentThread());
-                return appendSecond(writer, remote);
-              });
+          cluster.inBackground(() -> {
+            patient.add(Thread.currentThread());
+            return appendSecond(writer, remote);
+          });
       cluster.pass(Duration.ofSeconds(5));
 
       assertThat(acknowledged).isCompletedWithValue(true);
@@ -551,11 +543,10 @@ class AppendFaultsTest extends WorstMoments {
       Predicate<Network.Call> store =
           atHome(HomeCall::hasStore).and(call -> call.from().equals(writer.node.toString()));
       Runnable hurry =
-          cluster.network.intercept(
-              (call, responder, next) ->
-                  cluster.scheduler.after(
-                      store.test(call) ? Duration.ofSeconds(3).toNanos() : 0,
-                      () -> next.handle(call.request(), responder)));
+          cluster.network.intercept((call, responder, next) ->
+              cluster.scheduler.after(
+                  store.test(call) ? Duration.ofSeconds(3).toNanos() : 0,
+                  () -> next.handle(call.request(), responder)));
 
       var written = cluster.runInBackground(() -> writer.write(open, 0, 8, 1, false));
       cluster.pass(Duration.ofSeconds(8));
@@ -566,11 +557,10 @@ class AppendFaultsTest extends WorstMoments {
   }
 
   private CompletableFuture<Boolean> appendOften(Program program, OpenFile open) {
-    return cluster.runInBackground(
-        () -> {
-          for (int i = 0; i < 50; i++) {
-            program.write(open, 0, 8, 1, true);
-          }
-        });
+    return cluster.runInBackground(() -> {
+      for (int i = 0; i < 50; i++) {
+        program.write(open, 0, 8, 1, true);
+      }
+    });
   }
 }

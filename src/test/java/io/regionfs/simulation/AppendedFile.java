@@ -103,12 +103,11 @@ final class AppendedFile extends SharedFile {
       latestBegin = Math.max(latestBegin, append.begin);
       at += append.length / Long.BYTES;
     }
-    appends.forEach(
-        (number, append) -> {
-          if (append.end < begin && !found.contains(number)) {
-            fail("record " + number + " is missing");
-          }
-        });
+    appends.forEach((number, append) -> {
+      if (append.end < begin && !found.contains(number)) {
+        fail("record " + number + " is missing");
+      }
+    });
   }
 
   /**

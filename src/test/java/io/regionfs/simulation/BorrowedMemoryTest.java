@@ -203,8 +203,7 @@ class BorrowedMemoryTest extends WorstMoments {
     makeFile("rw");
     lend();
     int[] calls = {0};
-    var unused =
-        cluster.network.drop(call -> call.request().getHome().hasBorrow() && calls[0]++ == 0);
+    var _ = cluster.network.drop(call -> call.request().getHome().hasBorrow() && calls[0]++ == 0);
     long start = cluster.environment().nanos();
     assertThat(read(openToRead(), 0)).isEqualTo(42);
     assertThat(since(start)).isBetween(SOON, LONG);
@@ -229,7 +228,7 @@ class BorrowedMemoryTest extends WorstMoments {
     storeUnderLock(43);
     memory.beforeWriteBack = () -> cluster.pass(LONG);
     try (Region region = other.node().core().home().regions().open(file, home.id(), false)) {
-      var unused = region.stat();
+      var _ = region.stat();
     }
     assertThat(new Program(home.node()).read(owner, 0, Long.BYTES)).containsExactly(43);
     assertThat(memory.orders).isOne();
@@ -258,7 +257,7 @@ class BorrowedMemoryTest extends WorstMoments {
     assertThat(memory.orders).isZero();
 
     try (Region region = other.node().core().home().regions().open(file, home.id(), false)) {
-      var unused = region.stat(); // as a host of 0.5.0, which does not tell the home of its open
+      var _ = region.stat(); // as a host of 0.5.0, which does not tell the home of its open
     }
     assertThat(new Program(home.node()).read(owner, 0, Long.BYTES)).containsExactly(43);
     OpenFile borrower = openToRead();

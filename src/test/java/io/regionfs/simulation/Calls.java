@@ -121,15 +121,13 @@ final class Calls {
       keepCauses(call);
     }
     if (call.causes.contains(Cause.KILLED)) {
-      boolean unused = Thread.interrupted();
+      var _ = Thread.interrupted();
     }
   }
 
   private void keepCauses(Call writeBack) {
     for (InodeId file : writeBack.inodes) {
-      ofWriteBacks
-          .computeIfAbsent(file, unused -> EnumSet.noneOf(Cause.class))
-          .addAll(writeBack.causes);
+      ofWriteBacks.computeIfAbsent(file, _ -> EnumSet.noneOf(Cause.class)).addAll(writeBack.causes);
     }
   }
 
@@ -164,15 +162,14 @@ final class Calls {
 
   private String describe(Call call, String wrong) {
     Consensus consensus = cluster.consensus;
-    call.inodes.forEach(
-        inode ->
-            cluster.tell(
-                "inode "
-                    + inode
-                    + ": holder "
-                    + consensus.holderOf(inode)
-                    + ", "
-                    + consensus.layoutOf(inode).parts()));
+    call.inodes.forEach(inode ->
+        cluster.tell(
+            "inode "
+                + inode
+                + ": holder "
+                + consensus.holderOf(inode)
+                + ", "
+                + consensus.layoutOf(inode).parts()));
     cluster.tell(
         "nodes: " + cluster.nodes.stream().map(host -> host + " is " + host.id()).toList());
     return call + " " + wrong;

@@ -45,7 +45,7 @@ class CallsTest extends WorstMoments {
     assertThatThrownBy(
             () -> {
               try (OpenFile open = caller.calls().open(file, Program.O_RDONLY, Program.CALLER)) {
-                var unused = new Program(caller).read(open, 0, 8);
+                var _ = new Program(caller).read(open, 0, 8);
               }
             })
         .matches(e -> e instanceof FsException failure && Cause.COPIES_AWAY.explains(failure));
@@ -56,7 +56,7 @@ class CallsTest extends WorstMoments {
     NodeHost starting = cluster.newHost(AMPLE_BYTES, List.of());
     Predicate<Network.Call> inventory =
         call -> call.from().equals(starting.name) && call.request().getQuery().hasFilesAt();
-    var unused = cluster.network.drop(inventory);
+    var _ = cluster.network.drop(inventory);
     starting.start();
     cluster.pass(Duration.ofSeconds(5));
     InodeId striped = makeFile(caller, directory(caller, "stripe", "2x64K"));
@@ -86,7 +86,7 @@ class CallsTest extends WorstMoments {
       cluster.pass(Duration.ofSeconds(3));
       join.run();
       cluster.await(backup::isUp, () -> "the backup does not start");
-      var unused = cluster.network.isolate(home.name);
+      var _ = cluster.network.isolate(home.name);
       Call append = new Call(cluster, writer.node, "write", List.of(0L, "", 0, 8, true, log), 0);
       append.noteCauses(outages);
 
@@ -100,14 +100,13 @@ class CallsTest extends WorstMoments {
   @ParameterizedTest
   @EnumSource(names = {"EIO", "ENOSPC", "EDQUOT", "EINTR"})
   void noOtherCallMay(Errno errno) {
-    cluster.network.intercept(
-        (call, responder, next) -> {
-          if (call.request().getOperation().hasCreate()) {
-            responder.reply(Reply.newBuilder().setErrno(errno.code()).build());
-          } else {
-            next.handle(call.request(), responder);
-          }
-        });
+    cluster.network.intercept((call, responder, next) -> {
+      if (call.request().getOperation().hasCreate()) {
+        responder.reply(Reply.newBuilder().setErrno(errno.code()).build());
+      } else {
+        next.handle(call.request(), responder);
+      }
+    });
 
     assertThatThrownBy(this::makeAnotherFile).hasMessageContaining("fails without a cause");
   }
@@ -137,29 +136,26 @@ class CallsTest extends WorstMoments {
     OpenFile open = openStripedFile();
     delayEachTurn();
     Set<Thread> starved = new HashSet<>();
-    cluster.network.intercept(
-        (call, responder, next) -> {
-          if (starved.contains(Thread.currentThread())
-              && call.request().getHome().hasReserveAppend()) {
-            Reply busy = Reply.newBuilder().setErrno(Errno.EAGAIN.code()).build();
-            cluster.scheduler.after(Duration.ofMillis(300).toNanos(), () -> responder.reply(busy));
-          } else {
-            next.handle(call.request(), responder);
-          }
-        });
+    cluster.network.intercept((call, responder, next) -> {
+      if (starved.contains(Thread.currentThread()) && call.request().getHome().hasReserveAppend()) {
+        Reply busy = Reply.newBuilder().setErrno(Errno.EAGAIN.code()).build();
+        cluster.scheduler.after(Duration.ofMillis(300).toNanos(), () -> responder.reply(busy));
+      } else {
+        next.handle(call.request(), responder);
+      }
+    });
     for (int i = 0; i < 5; i++) {
       boolean starves = i == 0;
-      var unused =
-          cluster.runInBackground(
-              () -> {
-                if (starves) {
-                  starved.add(Thread.currentThread());
-                }
-                Program program = new Program(caller);
-                while (true) {
-                  program.write(open, 0, 8, 1, true);
-                }
-              });
+      var _ =
+          cluster.runInBackground(() -> {
+            if (starves) {
+              starved.add(Thread.currentThread());
+            }
+            Program program = new Program(caller);
+            while (true) {
+              program.write(open, 0, 8, 1, true);
+            }
+          });
     }
 
     assertThatThrownBy(() -> cluster.pass(LONGEST_WAIT)).hasMessageContaining("still waits");
@@ -176,11 +172,10 @@ class CallsTest extends WorstMoments {
   }
 
   private void delayEachTurn() {
-    cluster.network.intercept(
-        (call, responder, next) ->
-            cluster.scheduler.after(
-                call.request().getHome().hasCommitAppend() ? Duration.ofSeconds(1).toNanos() : 0,
-                () -> next.handle(call.request(), responder)));
+    cluster.network.intercept((call, responder, next) ->
+        cluster.scheduler.after(
+            call.request().getHome().hasCommitAppend() ? Duration.ofSeconds(1).toNanos() : 0,
+            () -> next.handle(call.request(), responder)));
   }
 
   private void makeAnotherFile() {

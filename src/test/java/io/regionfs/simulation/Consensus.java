@@ -151,7 +151,7 @@ public final class Consensus {
   /** Asks the state that those commands have made. It does not wait. */
   public <T> T read(Function<Namespace, T> question) {
     for (; observed < committed.size(); observed++) {
-      var unused = observer.apply(committed.get(observed));
+      var _ = observer.apply(committed.get(observed));
     }
     return observer.read(question);
   }

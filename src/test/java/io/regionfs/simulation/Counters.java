@@ -160,7 +160,7 @@ final class Counters {
       isDue = faults.areOver() && faults.isCalm();
     }
     try {
-      var unused = wait.outcome().join();
+      var _ = wait.outcome().join();
     } catch (CompletionException e) {
       if (!mayFail
           && !faults.outages.areCopiesAway(file)
@@ -231,7 +231,7 @@ final class Counters {
     NodeId from = scheduler.oneOf(cluster.consensus.layoutOf(file).primaries());
     moving++;
     try {
-      var unused = cluster.operator().move(file, from, scheduler.oneOf(cluster.nodes).name);
+      var _ = cluster.operator().move(file, from, scheduler.oneOf(cluster.nodes).name);
     } catch (FsException | CommandException e) {
       cluster.tell("the counters stay where they are: " + e.getMessage());
     } finally {
@@ -245,7 +245,7 @@ final class Counters {
     if (!faults.outages.isLost(file)) {
       try (OpenFile open = node.calls().open(file, Program.O_RDONLY, Program.CALLER)) {
         for (Counter counter : counters) {
-          long unused = load(node, open.words(), counter);
+          var _ = load(node, open.words(), counter);
         }
       }
     }

@@ -97,18 +97,17 @@ class DeadFilesTest extends WorstMoments {
     start(delegated ? new String[0] : new String[] {"dirsync"});
     writeAll(1100, 4);
     cluster.pass(Duration.ofSeconds(3));
-    var unused =
-        cluster.network.intercept(
-            (call, responder, next) ->
-                next.handle(
-                    call.request(),
-                    call.request().getMembership().hasRenew()
-                        ? reply -> {
-                          var without = reply.toBuilder();
-                          without.getRenewedBuilder().clearDeadInodes();
-                          responder.reply(without.build());
-                        }
-                        : responder));
+    var _ =
+        cluster.network.intercept((call, responder, next) ->
+            next.handle(
+                call.request(),
+                call.request().getMembership().hasRenew()
+                    ? reply -> {
+                      var without = reply.toBuilder();
+                      without.getRenewedBuilder().clearDeadInodes();
+                      responder.reply(without.build());
+                    }
+                    : responder));
 
     removeAll(1100);
 
@@ -155,7 +154,7 @@ class DeadFilesTest extends WorstMoments {
   /** The kernel looks each name up first. */
   private void removeAll(int files) {
     for (int i = 0; i < files; i++) {
-      var unused = remover.files().lookup(top, Name.of("old" + i));
+      var _ = remover.files().lookup(top, Name.of("old" + i));
       remover.files().unlink(top, Name.of("old" + i));
     }
   }

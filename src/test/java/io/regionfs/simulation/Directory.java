@@ -157,7 +157,7 @@ final class Directory {
         () -> {
           if (valueIsGroup) {
             AttributeChange group = new AttributeChange(null, null, number, null, null, null);
-            var unused = node.calls().setAttributes(target, group);
+            var _ = node.calls().setAttributes(target, group);
           } else {
             node.calls().setXattr(target, ATTRIBUTE, value, 0, Program.CALLER);
           }
@@ -210,7 +210,7 @@ final class Directory {
         Map.of(Errno.ENOENT, seen(state -> get(state, place) == 0)),
         () -> {
           if (scheduler.oneIn(2)) { // as the kernel does
-            var unused = node.calls().attributes(inode);
+            var _ = node.calls().attributes(inode);
             if (node.files().wasAbsent(inode, NAMES.get(place))) {
               throw new FsException(Errno.ENOENT, "no such name");
             }
@@ -315,7 +315,7 @@ final class Directory {
     try (OpenFile open = node.calls().open(file.inode(), Program.O_RDONLY, Program.CALLER)) {
       opened = true;
       node.process().sleep(Duration.ofMillis(scheduler.random.nextInt(4000)));
-      var unused = node.calls().attributes(file.inode());
+      var _ = node.calls().attributes(file.inode());
       open.flush(1);
     } catch (FsException e) {
       if (e.errno() != Errno.ENOENT && e.errno() != Errno.ESTALE) {

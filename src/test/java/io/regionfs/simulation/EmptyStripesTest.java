@@ -21,18 +21,13 @@ class EmptyStripesTest extends WorstMoments {
 
   static Stream<Arguments> losses() {
     return Stream.of(0, 1)
-        .flatMap(
-            part ->
-                Stream.of(1, 2)
-                    .flatMap(
-                        call ->
-                            Stream.of(3, 15)
-                                .flatMap(
-                                    seconds ->
-                                        Stream.of(false, true)
-                                            .map(
-                                                insists ->
-                                                    Arguments.of(part, call, seconds, insists)))));
+        .flatMap(part ->
+            Stream.of(1, 2)
+                .flatMap(call ->
+                    Stream.of(3, 15)
+                        .flatMap(seconds ->
+                            Stream.of(false, true)
+                                .map(insists -> Arguments.of(part, call, seconds, insists)))));
   }
 
   @ParameterizedTest
@@ -44,31 +39,25 @@ class EmptyStripesTest extends WorstMoments {
     Program writer = new Program(cluster.add(AMPLE_BYTES / 2).node());
     cluster.awaitRenewals();
     InodeId top = directory(writer.node, "stripe", "2x64K", "home", cluster.nodes.get(0).name);
-    var unused =
-        cluster.network.drop(
-            call -> {
-              if (call.to().equals(lost.name)
-                  && call.request().hasHome()
-                  && !call.request().getHome().hasLoad()
-                  && ++calls == atCall) {
-                lost.kill();
-              }
-              return false;
-            });
+    var _ =
+        cluster.network.drop(call -> {
+          if (call.to().equals(lost.name)
+              && call.request().hasHome()
+              && !call.request().getHome().hasLoad()
+              && ++calls == atCall) {
+            lost.kill();
+          }
+          return false;
+        });
     var program =
-        cluster.runInBackground(
-            () -> {
-              assertThatThrownBy(
-                      () ->
-                          writer
-                              .node
-                              .files()
-                              .create(top, NAME, 0666, Program.O_RDWR, Program.CALLER))
-                  .hasMessageContaining("EIO");
-              while (insists && !tryWrite(writer, top)) {
-                cluster.pass(Duration.ofMillis(200));
-              }
-            });
+        cluster.runInBackground(() -> {
+          assertThatThrownBy(
+                  () -> writer.node.files().create(top, NAME, 0666, Program.O_RDWR, Program.CALLER))
+              .hasMessageContaining("EIO");
+          while (insists && !tryWrite(writer, top)) {
+            cluster.pass(Duration.ofMillis(200));
+          }
+        });
     cluster.pass(Duration.ofSeconds(awaySeconds));
     lost.loseMemory();
     cluster.startAgain(lost);

@@ -89,11 +89,10 @@ class FailOverFaultsTest extends WorstMoments {
       cutOff
           .node
           .process()
-          .execute(
-              () -> {
-                cutOff.write(own, 8, 8, 2, appends);
-                written[0] = true;
-              });
+          .execute(() -> {
+            cutOff.write(own, 8, 8, 2, appends);
+            written[0] = true;
+          });
       cluster.pass(Duration.ofSeconds(15));
       try (OpenFile far = open(other.node, file)) {
         other.write(far, 0, 8, 3, false);
@@ -113,7 +112,7 @@ class FailOverFaultsTest extends WorstMoments {
     Program writer = new Program(start(1).get(0));
     try (OpenFile open = open(writer.node, file)) {
       writer.write(open, 0, 8, 1, true);
-      var unused = cluster.network.isolate(cluster.nodes.get(0).name);
+      var _ = cluster.network.isolate(cluster.nodes.get(0).name);
       cluster.eventually(
           () -> assertThat(second.metadata().attributes(file).home()).isEqualTo(second.id()));
 
@@ -149,17 +148,16 @@ class FailOverFaultsTest extends WorstMoments {
     cluster.pass(Duration.ofSeconds(5));
     List<Network.Call> asked =
         cluster.network.record(call -> call.request().getHome().hasReplaceLost());
-    var unused =
-        cluster.network.intercept(
-            (call, responder, next) -> {
-              if (asked.isEmpty()
-                  && call.from().equals(backup.name)
-                  && call.request().getQuery().getAttributesOf() == file.value()) {
-                responder.reply(Reply.newBuilder().setErrno(Errno.EIO.code()).build());
-              } else {
-                next.handle(call.request(), responder);
-              }
-            });
+    var _ =
+        cluster.network.intercept((call, responder, next) -> {
+          if (asked.isEmpty()
+              && call.from().equals(backup.name)
+              && call.request().getQuery().getAttributesOf() == file.value()) {
+            responder.reply(Reply.newBuilder().setErrno(Errno.EIO.code()).build());
+          } else {
+            next.handle(call.request(), responder);
+          }
+        });
     home.kill();
     home.loseMemory();
     backup.kill();
@@ -191,18 +189,16 @@ class FailOverFaultsTest extends WorstMoments {
     cluster.pass(Duration.ofMillis(200)); // the backup applies the journal
     backup.kill();
     Runnable endNotices = backup.announceSuccessor();
-    var unused = Programs.list(start(1).get(0), top); // takes the directory back
+    var _ = Programs.list(start(1).get(0), top); // takes the directory back
     home.kill();
     home.loseMemory();
     cluster.startAgain(home);
 
     try (OpenFile open = home.files().open(file, Program.O_RDONLY, Program.CALLER)) {
       Runnable send =
-          cluster.network.hold(
-              call ->
-                  call.from().equals(backup.name)
-                      && call.request().getOperation().getDelegated().getNode()
-                          == home.id().value());
+          cluster.network.hold(call ->
+              call.from().equals(backup.name)
+                  && call.request().getOperation().getDelegated().getNode() == home.id().value());
       var read = cluster.inBackground(() -> new Program(home.node()).read(open, 0, 8));
       endNotices.run();
       cluster.startAgain(backup);
@@ -243,23 +239,21 @@ class FailOverFaultsTest extends WorstMoments {
       backup.lent().makeBackup(file, 5, backup.id(), null); // as of a former primary
       int[] questions = {0};
       Runnable answer =
-          cluster.network.hold(
-              call ->
-                  call.from().equals(backup.name)
-                      && call.request().getQuery().getAttributesOf() == file.value()
-                      && questions[0]++ == 0);
+          cluster.network.hold(call ->
+              call.from().equals(backup.name)
+                  && call.request().getQuery().getAttributesOf() == file.value()
+                  && questions[0]++ == 0);
       var late =
-          cluster.inBackground(
-              () ->
-                  catchThrowableOfType(
-                      FsException.class,
-                      () -> {
-                        if (adopts) {
-                          var unused = incoming.adoptBackup(file, 7, home, 0);
-                        } else {
-                          incoming.makeBackup(file, 7, home);
-                        }
-                      }));
+          cluster.inBackground(() ->
+              catchThrowableOfType(
+                  FsException.class,
+                  () -> {
+                    if (adopts) {
+                      var _ = incoming.adoptBackup(file, 7, home, 0);
+                    } else {
+                      incoming.makeBackup(file, 7, home);
+                    }
+                  }));
       cluster.await(() -> questions[0] > 0, () -> "the service is not asked");
       writer.write(open, 0, 8, 1, false);
       cluster.await(
@@ -291,11 +285,10 @@ class FailOverFaultsTest extends WorstMoments {
         .hasMessageContaining("EIO");
     reconnect.run();
 
-    cluster.eventually(
-        () ->
-            assertThat(cluster.consensus.layoutOf(file).parts())
-                .hasSize(2)
-                .allMatch(part -> part.inSync().size() == 1));
+    cluster.eventually(() ->
+        assertThat(cluster.consensus.layoutOf(file).parts())
+            .hasSize(2)
+            .allMatch(part -> part.inSync().size() == 1));
   }
 
   /** As the close of a file that it has not used asks, which commits the answer. */

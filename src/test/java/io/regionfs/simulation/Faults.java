@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -132,7 +133,7 @@ final class Faults {
 
   private void planNext() {
     if (active.size() >= mostAtOnce) {
-      var unused = nextChange.thenRun(this::planNext);
+      var _ = nextChange.thenRun(this::planNext);
       return;
     }
     at(
@@ -317,7 +318,7 @@ final class Faults {
         lasting(
             victim + " and the service are apart",
             separate(victim, cluster.replicas),
-            Math.max(someDuration(), someDuration()));
+            LongStream.generate(this::someDuration).limit(2).max().orElseThrow());
       }
       case CUT ->
           lasting(host.name + " and " + peer.name + " are apart", separate(host, List.of(peer)));
@@ -379,7 +380,7 @@ final class Faults {
 
   private void lasting(Fault fault, long nanos) {
     onBegin(fault);
-    var unused = ended.thenRun(() -> cure(fault));
+    var _ = ended.thenRun(() -> cure(fault));
     scheduler.after(nanos, () -> cure(fault));
   }
 

@@ -69,7 +69,7 @@ final class FileTree {
           node.calls().makeDirectory(top, Name.of("of" + i), 0777, Program.CALLER).inode());
     }
     if (features.quota()) {
-      var unused =
+      var _ =
           cluster.operator().limitBytes(top, QUOTA_BYTES); // waits until the node has heard of it
     }
   }
@@ -364,7 +364,7 @@ final class FileTree {
         NodeHost to =
             scheduler.oneOf(others.isEmpty() || scheduler.oneIn(3) ? cluster.nodes : others);
         scheduler.story.tell(file.toString(), file + " moves from " + from + " to " + to);
-        var unused = cluster.operator().move(inode, from, to.name);
+        var _ = cluster.operator().move(inode, from, to.name);
       }
     } catch (FsException | CommandException e) {
       scheduler.story.tell(file.toString(), file + " stays as it is: " + e.getMessage());

@@ -48,13 +48,11 @@ class GrowthFaultsTest extends WorstMoments {
 
   static Stream<Arguments> cuts() {
     return Stream.of(1, 2)
-        .flatMap(
-            copies ->
-                IntStream.rangeClosed(1, 8)
-                    .boxed()
-                    .flatMap(
-                        call ->
-                            Stream.of(false, true).map(own -> Arguments.of(copies, call, own))));
+        .flatMap(copies ->
+            IntStream.rangeClosed(1, 8)
+                .boxed()
+                .flatMap(
+                    call -> Stream.of(false, true).map(own -> Arguments.of(copies, call, own))));
   }
 
   @ParameterizedTest
@@ -106,13 +104,12 @@ class GrowthFaultsTest extends WorstMoments {
       strikeAt(
           atCall,
           () -> {
-            var unused =
-                cluster.runInBackground(
-                    () -> {
-                      home.kill();
-                      cluster.pass(Duration.ofSeconds(7));
-                      cluster.startAgain(home);
-                    });
+            var _ =
+                cluster.runInBackground(() -> {
+                  home.kill();
+                  cluster.pass(Duration.ofSeconds(7));
+                  cluster.startAgain(home);
+                });
           });
 
       cluster.inParallel(
@@ -256,14 +253,13 @@ class GrowthFaultsTest extends WorstMoments {
   /** When the cluster has made so many further calls to homes. */
   private void strikeAt(int atCall, Runnable fault) {
     AtomicInteger calls = new AtomicInteger();
-    var unused =
-        cluster.network.drop(
-            call -> {
-              if (call.request().hasHome() && calls.incrementAndGet() == atCall) {
-                struck = true;
-                fault.run();
-              }
-              return false;
-            });
+    var _ =
+        cluster.network.drop(call -> {
+          if (call.request().hasHome() && calls.incrementAndGet() == atCall) {
+            struck = true;
+            fault.run();
+          }
+          return false;
+        });
   }
 }

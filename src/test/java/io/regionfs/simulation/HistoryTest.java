@@ -42,7 +42,7 @@ class HistoryTest {
 
   @Test
   void aWriteThatNeverEndsTakesEffectAtAnyTimeButOnlyOnce() {
-    var unused = beginWrite(1);
+    var _ = beginWrite(1);
     history.end(beginWrite(2), "written", state -> 2);
     read(2);
     read(1);
@@ -55,7 +55,7 @@ class HistoryTest {
   @Test
   void manyWritesThatNeverEndAreCheckedLikeOne() {
     for (int value = 1; value <= 64; value++) {
-      var unused = beginWrite(value);
+      var _ = beginWrite(value);
     }
     read(40);
     read(7);

@@ -28,7 +28,7 @@ public abstract class Host {
 
   /** The last one, which may be dead. */
   public final SimulatedProcess process() {
-    return processes.get(processes.size() - 1);
+    return processes.getLast();
   }
 
   final List<SimulatedProcess> processes() {

@@ -97,7 +97,7 @@ final class Jobs {
     for (int i = scheduler.oneOf(List.of(1, 1, 5, 30)); i > 0; i--) {
       Place place = scheduler.oneOf(scheduler.oneIn(straysOneIn) ? places : here);
       change(node, place, scheduler.oneOf(scheduler.oneIn(straysOneIn) ? places : here));
-      var unused = look(node, place);
+      var _ = look(node, place);
     }
   }
 
@@ -127,7 +127,7 @@ final class Jobs {
           "link",
           List.of(place, other),
           () -> {
-            var unused =
+            var _ =
                 files.link(files.inodeOf(place.directory, place.name), other.directory, other.name);
             other.file = file;
           });

@@ -41,10 +41,9 @@ class KilledCallerTest extends WorstMoments {
   @Test
   void aTruncationEndsAtOnce() {
     AttributeChange size = new AttributeChange(null, null, null, 0L, null, null);
-    killDuring(
-        () -> {
-          var unused = caller.files().setAttributes(file, size);
-        });
+    killDuring(() -> {
+      var _ = caller.files().setAttributes(file, size);
+    });
     assertThatSettles(file);
   }
 
@@ -61,13 +60,8 @@ class KilledCallerTest extends WorstMoments {
     InodeId top = directory(caller, "replicas", copies);
     Runnable answer =
         cluster.network.holdReplies(call -> call.request().getOperation().hasCreate());
-    cutBeforeKill(
-            () ->
-                caller
-                    .files()
-                    .create(top, NAME, 0666, Program.O_RDWR, Program.CALLER)
-                    .file()
-                    .close())
+    cutBeforeKill(() ->
+            caller.files().create(top, NAME, 0666, Program.O_RDWR, Program.CALLER).file().close())
         .run();
     answer.run();
 
@@ -127,7 +121,7 @@ class KilledCallerTest extends WorstMoments {
     arrive.run();
     cluster.pass(Duration.ofSeconds(1));
     earlier.run();
-    var unused = cluster.join(made);
+    var _ = cluster.join(made);
   }
 
   /** The lock is of another file, as with flock(1). A null kind stands for the close. */
@@ -165,7 +159,7 @@ class KilledCallerTest extends WorstMoments {
     OpenFile open = open(caller, file);
     lock(open, LockRequest.Kind.EXCLUSIVE);
     assertThat(new Program(caller).read(open, 0, 8)).containsExactly(1);
-    var unused = cluster.network.cut(cluster.nodes.get(1).name, home.name);
+    var _ = cluster.network.cut(cluster.nodes.get(1).name, home.name);
     Running running = inBackground(() -> new Program(caller).write(open, 0, 8, 2, false));
     cluster.pass(Connection.FENCED_AFTER.multipliedBy(2));
 

@@ -184,17 +184,16 @@ class LaneLoadTest {
   @Test
   void aHomeThatDoesNotTieLanesGetsOnlyOne() throws IOException {
     try (Hosts hosts = new Hosts(2)) {
-      hosts.cluster.network.intercept(
-          (call, responder, next) ->
-              next.handle(
-                  call.request(),
-                  !call.request().hasLane()
-                      ? responder
-                      : reply ->
-                          responder.reply(
-                              reply.toBuilder()
-                                  .setLane(reply.getLane().toBuilder().clearTied())
-                                  .build())));
+      hosts.cluster.network.intercept((call, responder, next) ->
+          next.handle(
+              call.request(),
+              !call.request().hasLane()
+                  ? responder
+                  : reply ->
+                      responder.reply(
+                          reply.toBuilder()
+                              .setLane(reply.getLane().toBuilder().clearTied())
+                              .build())));
       User user = hosts.add();
       user.readWithManyPrograms();
       assertThat(user.lanes()).isEqualTo(1);

@@ -98,11 +98,10 @@ class LanesTest {
     write(open, 0, 2);
     assertThat(openLanes().get(link)).isZero();
     heal.run();
-    cluster.eventually(
-        () -> {
-          write(open, 0, 3);
-          assertThat(openLanes()).containsExactly(LANES, LANES);
-        });
+    cluster.eventually(() -> {
+      write(open, 0, 3);
+      assertThat(openLanes()).containsExactly(LANES, LANES);
+    });
     assertThat(numbersIn(writer, 0)).containsExactly(3);
   }
 
@@ -110,7 +109,7 @@ class LanesTest {
   void aSizeIsPublishedOnlyWhenTheBytesOfAllLanesHaveArrived() {
     OpenFile open = warmUp();
     OpenFile atHome = open(home);
-    var unused = cluster.network.cutLink(writer.name, link);
+    var _ = cluster.network.cutLink(writer.name, link);
     var writing = cluster.runInBackground(() -> write(open, 3, 2));
     cluster.pass(Duration.ofSeconds(1));
     assertThat(new Program(home.node()).read(atHome, 3 * BYTES, BYTES).length).isZero();
@@ -128,11 +127,10 @@ class LanesTest {
       heal.run();
       cluster.pass(Connection.FENCED_AFTER);
       assertThat(numbersIn(home, 0)).containsExactly(3);
-      cluster.eventually(
-          () -> {
-            write(open, 0, 1);
-            assertThat(openLanes()).containsExactly(LANES, LANES);
-          });
+      cluster.eventually(() -> {
+        write(open, 0, 1);
+        assertThat(openLanes()).containsExactly(LANES, LANES);
+      });
       for (int i = 0; i < 8; i++) { // transfers go in small pieces for a while after a time-out
         cluster.pass(Duration.ofSeconds(1));
         write(open, 0, 1);

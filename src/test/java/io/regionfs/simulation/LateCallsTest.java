@@ -55,7 +55,7 @@ class LateCallsTest {
   void aFirstWriterThatHasLostItsLeaseDoesNotReportAnEmptyFile() {
     Runnable heal = cluster.network.drop(call -> call.request().getHome().hasAttach());
     Supplier<Throwable> opening = () -> catchThrowable(() -> open(other).close());
-    var unused = cluster.inBackground(opening);
+    var _ = cluster.inBackground(opening);
     cluster.pass(Duration.ofSeconds(1));
     write(home);
     loseLease(other);
@@ -74,7 +74,7 @@ class LateCallsTest {
     write(home);
     Programs.setAttribute(home.node(), file, "replicas", "2");
     long version = cluster.consensus.layoutOf(file).version();
-    var unused = cluster.network.drop(call -> call.request().getHome().hasMakeCopy());
+    var _ = cluster.network.drop(call -> call.request().getHome().hasMakeCopy());
     Runnable heal = cluster.network.isolate(home.name);
     cluster.eventually(
         () -> assertThat(cluster.consensus.layoutOf(file).home()).isEqualTo(other.id()));
@@ -87,7 +87,7 @@ class LateCallsTest {
 
   @Test
   void anAllowanceWhoseAnswerWasLostIsGivenBack() {
-    var unused = cluster.operator().limitBytes(InodeId.ROOT, 1 << 20);
+    var _ = cluster.operator().limitBytes(InodeId.ROOT, 1 << 20);
     OpenFile open = open(other);
     new Program(other.node()).write(open, 0, 8, 1, false);
     Runnable deliver =
@@ -106,15 +106,14 @@ class LateCallsTest {
   @Test
   void theJoinOfAKilledProcessDoesNotReplaceItsSuccessor() {
     List<Runnable> late = new ArrayList<>();
-    var unused =
-        cluster.network.intercept(
-            (call, responder, next) -> {
-              if (late.isEmpty() && call.request().getMembership().hasJoin()) {
-                late.add(() -> next.handle(call.request(), responder));
-              } else {
-                next.handle(call.request(), responder);
-              }
-            });
+    var _ =
+        cluster.network.intercept((call, responder, next) -> {
+          if (late.isEmpty() && call.request().getMembership().hasJoin()) {
+            late.add(() -> next.handle(call.request(), responder));
+          } else {
+            next.handle(call.request(), responder);
+          }
+        });
     other.kill();
     other.start();
     cluster.await(() -> !late.isEmpty(), () -> "it does not join");
@@ -133,13 +132,12 @@ class LateCallsTest {
     Programs.setAttribute(home.node(), InodeId.ROOT, "replicas", "2");
     Programs.setAttribute(home.node(), InodeId.ROOT, "home", home.name);
     Runnable spare =
-        cluster.network.drop(
-            call -> {
-              if (call.request().getHome().hasAttach() && home.isUp()) {
-                home.kill();
-              }
-              return false;
-            });
+        cluster.network.drop(call -> {
+          if (call.request().getHome().hasAttach() && home.isUp()) {
+            home.kill();
+          }
+          return false;
+        });
     InodeId made =
         other.files().makeFile(InodeId.ROOT, Name.of("new"), 0666, Program.CALLER).inode();
     spare.run();

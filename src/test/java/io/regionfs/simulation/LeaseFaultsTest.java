@@ -62,7 +62,7 @@ class LeaseFaultsTest {
     deliver.run();
 
     assertThat(cluster.join(lookup)).isTrue();
-    assertThat(asked.get(asked.size() - 1).request().getLeaseTerm()).isZero();
+    assertThat(asked.getLast().request().getLeaseTerm()).isZero();
   }
 
   @Test

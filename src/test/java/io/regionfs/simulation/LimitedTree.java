@@ -57,7 +57,7 @@ final class LimitedTree {
   }
 
   private void create(NodeHost.Node node, File file) {
-    var unused = node.calls().makeFile(file.directory, file.name, 0644, Program.CALLER);
+    var _ = node.calls().makeFile(file.directory, file.name, 0644, Program.CALLER);
     if (syncs) {
       node.calls().sync();
     }

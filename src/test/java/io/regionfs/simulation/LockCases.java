@@ -55,11 +55,10 @@ abstract class LockCases extends WorstMoments {
   CompletableFuture<OpenFile> waiting(NodeHost host, InodeId inode, long owner) {
     OpenFile open = open(host.node(), inode);
     CompletableFuture<OpenFile> granted =
-        cluster.inBackground(
-            () -> {
-              open.lock(exclusive(owner), true);
-              return open;
-            });
+        cluster.inBackground(() -> {
+          open.lock(exclusive(owner), true);
+          return open;
+        });
     cluster.pass(MOMENT);
     return granted;
   }

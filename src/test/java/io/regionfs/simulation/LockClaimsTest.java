@@ -28,7 +28,7 @@ class LockClaimsTest extends LockCases {
   @ValueSource(ints = {2, 8})
   void aThousandContendedTurnsCostTwoCallsEachAndACommitForEachHost(int hosts) {
     cluster.scheduler.checksInvariants = false;
-    var unused = start(Math.max(0, hosts - 3));
+    var _ = start(Math.max(0, hosts - 3));
     List<OpenFile> opens =
         cluster.nodes.stream().limit(hosts).map(host -> open(host.node(), file)).toList();
     cluster.awaitRenewals();
@@ -41,18 +41,17 @@ class LockClaimsTest extends LockCases {
 
     cluster.inParallel(
         opens.stream()
-            .<Runnable>map(
-                open ->
-                    () -> {
-                      for (int i = 0; i < 1_000 / hosts; i++) {
-                        open.lock(exclusive(1), true);
-                        inside.add(open);
-                        cluster.pass(Duration.ofNanos(100_000));
-                        assertThat(inside).hasSize(1);
-                        inside.remove(open);
-                        open.flush(1);
-                      }
-                    })
+            .<Runnable>map(open ->
+                () -> {
+                  for (int i = 0; i < 1_000 / hosts; i++) {
+                    open.lock(exclusive(1), true);
+                    inside.add(open);
+                    cluster.pass(Duration.ofNanos(100_000));
+                    assertThat(inside).hasSize(1);
+                    inside.remove(open);
+                    open.flush(1);
+                  }
+                })
             .toList());
     cluster.pass(Duration.ofSeconds(30));
 
@@ -139,7 +138,7 @@ class LockClaimsTest extends LockCases {
   @Test
   void aDeadlockIsFoundAfterAFailOver() {
     InodeId second = secondFile();
-    var unused = locked(a, file);
+    var _ = locked(a, file);
     OpenFile held = locked(b, second);
     OpenFile wanted = open(b.node(), file);
     var first = waiting(a, second, 1);
@@ -247,7 +246,7 @@ class LockClaimsTest extends LockCases {
 
   @Test
   void aHostThatWasRefusedLosesItsMark() {
-    var unused = locked(a, file);
+    var _ = locked(a, file);
     assertRefused(b);
     cluster.pass(Duration.ofSeconds(5));
 

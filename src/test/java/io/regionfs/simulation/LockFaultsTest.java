@@ -83,7 +83,7 @@ class LockFaultsTest extends WorstMoments {
   void aWriteThatWaitsForAQuotaAtItsOwnHostEndsWithItsLock(boolean append) {
     Program next = new Program(start(2).get(1));
     NodeHost home = cluster.nodes.get(0);
-    var unused = cluster.operator().limitBytes(InodeId.ROOT, 1 << 20);
+    var _ = cluster.operator().limitBytes(InodeId.ROOT, 1 << 20);
     InodeId file = makeFile(home.node(), InodeId.ROOT);
     try (OpenFile own = open(home.node(), file);
         OpenFile other = open(next.node, file)) {
@@ -91,10 +91,8 @@ class LockFaultsTest extends WorstMoments {
       Runnable reconnect = cluster.network.drop(call -> call.from().equals(home.name));
       Program writer = new Program(home.node());
       var failure =
-          cluster.inBackground(
-              () ->
-                  catchThrowableOfType(
-                      FsException.class, () -> writer.write(own, 0, 8, 1, append)));
+          cluster.inBackground(() ->
+              catchThrowableOfType(FsException.class, () -> writer.write(own, 0, 8, 1, append)));
       cluster.pass(Duration.ofSeconds(15));
       lock(other);
 
@@ -127,7 +125,7 @@ class LockFaultsTest extends WorstMoments {
       if (killed) {
         lost.kill();
       } else {
-        var unused = cluster.network.isolate(lost.name);
+        var _ = cluster.network.isolate(lost.name);
       }
 
       own.lock(WHOLE_FILE, true);
@@ -153,10 +151,9 @@ class LockFaultsTest extends WorstMoments {
       Runnable allowFailOver =
           cluster.network.drop(call -> call.request().getOperation().hasChangeLayout());
       var failure =
-          cluster.inBackground(
-              () ->
-                  catchThrowableOfType(
-                      FsException.class, () -> new Program(home.node()).write(own, 0, 8, 2, true)));
+          cluster.inBackground(() ->
+              catchThrowableOfType(
+                  FsException.class, () -> new Program(home.node()).write(own, 0, 8, 2, true)));
       cluster.pass(Duration.ofMillis(100));
       cutOffFromService(home).run();
       cluster.pass(Duration.ofSeconds(3));

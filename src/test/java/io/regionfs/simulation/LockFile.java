@@ -46,7 +46,7 @@ final class LockFile {
     this.scheduler = scheduler;
     this.faults = faults;
     this.directory = directory;
-    var unused = node.calls().makeFile(directory, NAME, 0666, Program.CALLER);
+    var _ = node.calls().makeFile(directory, NAME, 0666, Program.CALLER);
   }
 
   void work(NodeHost.Node node) throws InterruptedException {

@@ -21,7 +21,7 @@ class LostLeaderTest {
       Runnable isAnswered = () -> assertThatCode(client::nodes).doesNotThrowAnyException();
       cluster.eventually(isAnswered);
 
-      var unused = cluster.network.isolate(cluster.replicas.get(lost).name);
+      var _ = cluster.network.isolate(cluster.replicas.get(lost).name);
       cluster.replicas.get(lost).kill();
 
       cluster.eventually(isAnswered);

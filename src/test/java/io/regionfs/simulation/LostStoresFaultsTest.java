@@ -41,20 +41,19 @@ class LostStoresFaultsTest extends WorstMoments {
   /** The node gets no further list of the hosts after one in which a host is not alive. */
   private Runnable dropNewsAfterAnEnd(NodeHost.Node node) {
     CompletableFuture<Void> heard = new CompletableFuture<>();
-    return cluster.network.intercept(
-        (call, responder, next) -> {
-          if (!call.from().equals(node.process().host) || !call.request().getQuery().hasNodes()) {
-            next.handle(call.request(), responder);
-          } else if (!heard.isDone()) {
-            next.handle(
-                call.request(),
-                reply -> {
-                  if (reply.getNodes().getNodesList().stream().anyMatch(one -> !one.getAlive())) {
-                    heard.complete(null);
-                  }
-                  responder.reply(reply);
-                });
-          }
-        });
+    return cluster.network.intercept((call, responder, next) -> {
+      if (!call.from().equals(node.process().host) || !call.request().getQuery().hasNodes()) {
+        next.handle(call.request(), responder);
+      } else if (!heard.isDone()) {
+        next.handle(
+            call.request(),
+            reply -> {
+              if (reply.getNodes().getNodesList().stream().anyMatch(one -> !one.getAlive())) {
+                heard.complete(null);
+              }
+              responder.reply(reply);
+            });
+      }
+    });
   }
 }

@@ -37,16 +37,15 @@ class ManyCallersTest extends WorstMoments {
 
   @Test
   void callsQueue() {
-    cluster.network.intercept(
-        (call, responder, next) -> {
-          long now = cluster.scheduler.now();
-          long delay = 0;
-          if (call.request().hasHome()) {
-            homeIsFreeAt = Math.max(now, homeIsFreeAt) + Duration.ofMillis(30).toNanos();
-            delay = homeIsFreeAt - now;
-          }
-          cluster.scheduler.after(delay, () -> next.handle(call.request(), responder));
-        });
+    cluster.network.intercept((call, responder, next) -> {
+      long now = cluster.scheduler.now();
+      long delay = 0;
+      if (call.request().hasHome()) {
+        homeIsFreeAt = Math.max(now, homeIsFreeAt) + Duration.ofMillis(30).toNanos();
+        delay = homeIsFreeAt - now;
+      }
+      cluster.scheduler.after(delay, () -> next.handle(call.request(), responder));
+    });
     allReadOverOneConnection(0, 0); // each read of a hole is a call
   }
 

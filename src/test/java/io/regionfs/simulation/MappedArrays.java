@@ -50,7 +50,7 @@ final class MappedArrays {
       Programs.setAttribute(node, directory, "stripe", "2x64K");
     }
     if (features.isOnly(Features.Load.STORES) && !features.scarce()) {
-      var unused = cluster.operator().limitBytes(directory, QUOTA_BYTES);
+      var _ = cluster.operator().limitBytes(directory, QUOTA_BYTES);
     }
   }
 
@@ -104,7 +104,7 @@ final class MappedArrays {
     array.tell(node, "map");
     try (OpenFile file = open(node, array, Program.O_RDWR)) {
       MappedPages pages =
-          kernels.computeIfAbsent(node.process(), unused -> new MappedPages(cluster, node, file));
+          kernels.computeIfAbsent(node.process(), _ -> new MappedPages(cluster, node, file));
       pages.use(file);
       pages.requests = (page, request) -> writeBack(node, array, file, page, request);
       try {
@@ -179,7 +179,7 @@ final class MappedArrays {
     boolean mayBeRefused = !hasAnyNodeHeardOfTheRise();
     array.tell(node, "copy ...");
     try {
-      var unused = node.calls().xattr(directory, attribute("regionfs.write_back"));
+      var _ = node.calls().xattr(directory, attribute("regionfs.write_back"));
       if (isMarked(node, directory) && isMarked(node, array.inode)) {
         array.tell(node, "has a mark");
         array.checkMark();
@@ -208,7 +208,7 @@ final class MappedArrays {
 
   private static boolean isMarked(NodeHost.Node node, InodeId inode) {
     try {
-      var unused = node.calls().xattr(inode, attribute(Metadata.LOST_STORES));
+      var _ = node.calls().xattr(inode, attribute(Metadata.LOST_STORES));
       return true;
     } catch (FsException e) {
       if (e.errno() != Errno.ENODATA) {

@@ -61,11 +61,10 @@ final class MappedPages implements FileSystem.ForgetListener {
   }
 
   void store(long offset, long word) {
-    locked(
-        () -> {
-          page(offset).putLong((int) (offset % PAGE), word);
-          dirty.add(offset - offset % PAGE);
-        });
+    locked(() -> {
+      page(offset).putLong((int) (offset % PAGE), word);
+      dirty.add(offset - offset % PAGE);
+    });
   }
 
   private ByteBuffer page(long offset) {
@@ -130,15 +129,14 @@ final class MappedPages implements FileSystem.ForgetListener {
   @Override
   public void dropPages(InodeId inode, long offset, long length) {
     orders++;
-    locked(
-        () -> {
-          for (Map.Entry<Long, byte[]> page : new TreeMap<>(pages).entrySet()) {
-            if (page.getKey() >= offset && page.getKey() - offset < length) {
-              writeBack(page.getKey(), page.getValue());
-              pages.remove(page.getKey());
-            }
-          }
-        });
+    locked(() -> {
+      for (Map.Entry<Long, byte[]> page : new TreeMap<>(pages).entrySet()) {
+        if (page.getKey() >= offset && page.getKey() - offset < length) {
+          writeBack(page.getKey(), page.getValue());
+          pages.remove(page.getKey());
+        }
+      }
+    });
   }
 
   private void locked(Runnable work) {

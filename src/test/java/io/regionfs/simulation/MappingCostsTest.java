@@ -173,10 +173,9 @@ class MappingCostsTest extends WorstMoments {
     cluster.pass(SOON);
     assertThat(sum(mapping)).isEqualTo(7);
     assertThat(asked)
-        .extracting(
-            call ->
-                BitSet.valueOf(call.request().getHome().getDigests().getPages().toByteArray())
-                    .cardinality())
+        .extracting(call ->
+            BitSet.valueOf(call.request().getHome().getDigests().getPages().toByteArray())
+                .cardinality())
         .containsExactly(1);
   }
 
@@ -214,11 +213,10 @@ class MappingCostsTest extends WorstMoments {
     MappedPages mapping = map(mapper, Program.O_RDONLY);
     cluster.network.nanosPerByte = 4000;
     var slowWrite =
-        cluster.inBackground(
-            () -> {
-              elsewhere.write(far, STRIPE, STRIPE, 7, false);
-              return true;
-            });
+        cluster.inBackground(() -> {
+          elsewhere.write(far, STRIPE, STRIPE, 7, false);
+          return true;
+        });
     cluster.pass(Duration.ofMillis(50));
     new Program(home.node()).write(near, 0, Long.BYTES, 1, false);
     assertThat(cluster.join(slowWrite)).isTrue();

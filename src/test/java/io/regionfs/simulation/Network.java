@@ -200,12 +200,11 @@ public final class Network {
 
   /** Such calls are lost, and their callers wait. Returns what ends that. */
   public Runnable drop(Predicate<Call> which) {
-    return intercept(
-        (call, responder, next) -> {
-          if (!which.test(call)) {
-            next.handle(call.request, responder);
-          }
-        });
+    return intercept((call, responder, next) -> {
+      if (!which.test(call)) {
+        next.handle(call.request, responder);
+      }
+    });
   }
 
   /** Such calls wait on their way. Returns what lets them arrive, and ends that. */
@@ -229,14 +228,13 @@ public final class Network {
 
   private Runnable holdIn(List<Runnable> held, Predicate<Call> which, Interceptor holder) {
     Runnable removal =
-        intercept(
-            (call, responder, next) -> {
-              if (which.test(call)) {
-                holder.onCall(call, responder, next);
-              } else {
-                next.handle(call.request, responder);
-              }
-            });
+        intercept((call, responder, next) -> {
+          if (which.test(call)) {
+            holder.onCall(call, responder, next);
+          } else {
+            next.handle(call.request, responder);
+          }
+        });
     return () -> {
       removal.run();
       held.forEach(Runnable::run);
@@ -256,13 +254,12 @@ public final class Network {
   /** The list gets all such calls from now on. */
   public List<Call> record(Predicate<Call> which) {
     List<Call> calls = new ArrayList<>();
-    intercept(
-        (call, responder, next) -> {
-          if (which.test(call)) {
-            calls.add(call);
-          }
-          next.handle(call.request, responder);
-        });
+    intercept((call, responder, next) -> {
+      if (which.test(call)) {
+        calls.add(call);
+      }
+      next.handle(call.request, responder);
+    });
     return calls;
   }
 
@@ -421,19 +418,18 @@ public final class Network {
     route(caller, server)
         .handle(
             request,
-            attachment.to(
-                answer -> {
-                  if (!server.isGone()) {
-                    scheduler.story.record(server.process.host, caller.host, answer);
-                    triggers.onStep(kind, true, caller.host, server.process.host);
-                    send(
-                        server.process,
-                        caller,
-                        linkOf(peer),
-                        backOffNanos(call, answer),
-                        () -> reply.complete(answer));
-                  }
-                }));
+            attachment.to(answer -> {
+              if (!server.isGone()) {
+                scheduler.story.record(server.process.host, caller.host, answer);
+                triggers.onStep(kind, true, caller.host, server.process.host);
+                send(
+                    server.process,
+                    caller,
+                    linkOf(peer),
+                    backOffNanos(call, answer),
+                    () -> reply.complete(answer));
+              }
+            }));
     long end = caller.nanos() + deadline.toNanos();
     while (!caller.await(reply, SLICE)) {
       boolean reset = server.isGone() && connects(caller.host, server.process.host);

@@ -61,13 +61,8 @@ class NewFileFaultsTest extends WorstMoments {
     Runnable reconnect =
         cluster.network.drop(call -> call.from().equals(maker.name) && !call.request().hasHome());
     Running create =
-        inBackground(
-            () ->
-                maker
-                    .files()
-                    .create(top, name, 0666, Program.O_RDWR, Program.CALLER)
-                    .file()
-                    .close());
+        inBackground(() ->
+            maker.files().create(top, name, 0666, Program.O_RDWR, Program.CALLER).file().close());
     cluster.pass(Duration.ofSeconds(1));
     assertThat(create.failure()).isNotDone();
     assertThat(maker.lent().status().regions()).isEqualTo(before + 1);
@@ -92,7 +87,7 @@ class NewFileFaultsTest extends WorstMoments {
     Predicate<Network.Call> attach =
         call -> call.from().equals(writer.name) && call.request().getHome().hasAttach();
     List<Network.Call> sent = cluster.network.record(attach);
-    var unused = cluster.network.drop(attach);
+    var _ = cluster.network.drop(attach);
     writer.process().execute(() -> open(writer.node(), file).close());
     cluster.await(() -> !sent.isEmpty(), () -> "the writer does not attach");
 
@@ -121,13 +116,12 @@ class NewFileFaultsTest extends WorstMoments {
       writer
           .node
           .process()
-          .execute(
-              () -> {
-                try (OpenFile open = open(writer.node, file)) {
-                  writer.write(open, 0, 8, number, true);
-                  written.add(number);
-                }
-              });
+          .execute(() -> {
+            try (OpenFile open = open(writer.node, file)) {
+              writer.write(open, 0, 8, number, true);
+              written.add(number);
+            }
+          });
       cluster.pass(Duration.ofMillis(300));
     }
 
@@ -145,16 +139,11 @@ class NewFileFaultsTest extends WorstMoments {
     InodeId top = directory(maker.node(), "replicas", "2");
     Predicate<Network.Call> copy = call -> call.request().getHome().hasMakeCopy();
     List<Network.Call> sent = cluster.network.record(copy);
-    var unused = cluster.network.drop(copy);
+    var _ = cluster.network.drop(copy);
     maker
         .process()
-        .execute(
-            () ->
-                maker
-                    .files()
-                    .create(top, NAME, 0666, Program.O_RDWR, Program.CALLER)
-                    .file()
-                    .close());
+        .execute(() ->
+            maker.files().create(top, NAME, 0666, Program.O_RDWR, Program.CALLER).file().close());
     cluster.await(() -> !sent.isEmpty(), () -> "the file gets no copy");
 
     maker.kill();
@@ -261,7 +250,7 @@ class NewFileFaultsTest extends WorstMoments {
     cluster.pass(Duration.ofSeconds(1));
     try (OpenFile open = open(other.node, file)) {
       other.write(open, 0, 8, 1, false);
-      var unused = cluster.operator().move(file, former.id(), other.node.toString());
+      var _ = cluster.operator().move(file, former.id(), other.node.toString());
       assertThat(cluster.consensus.layoutOf(file).home()).isNotEqualTo(former.id());
       former.kill();
       cluster.startAgain(former);
@@ -421,7 +410,7 @@ class NewFileFaultsTest extends WorstMoments {
     cluster.network.slowDown(nodes.get(0).toString());
     nodes.get(1).process().execute(() -> removeForEver(nodes.get(1), top));
     for (int i = 0; i < 20; i++) {
-      var unused = makeFile(nodes.get(0), top);
+      var _ = makeFile(nodes.get(0), top);
       cluster.eventually(() -> assertThat(Programs.list(nodes.get(0), top)).isEmpty());
     }
     cluster.eventually(() -> assertThat(nodes.get(0).core().lent().status().regions()).isZero());
@@ -451,22 +440,20 @@ class NewFileFaultsTest extends WorstMoments {
 
   @Test
   void aFileIsMadeAlthoughTheHostOfItsCopyLosesItsLease() {
-    makeFileWithACopy(
-        top -> {
-          var unused = cluster.network.isolate(cluster.nodes.get(1).name);
-          cluster.pass(Duration.ofSeconds(15));
-        });
+    makeFileWithACopy(top -> {
+      var _ = cluster.network.isolate(cluster.nodes.get(1).name);
+      cluster.pass(Duration.ofSeconds(15));
+    });
   }
 
   @Test
   void aFileIsMadeAlthoughItsMakerLosesItsLeaseAndAnotherHostRemovesIt() {
-    makeFileWithACopy(
-        top -> {
-          Runnable reconnect = cluster.network.isolate(cluster.nodes.get(0).name);
-          cluster.pass(Duration.ofSeconds(15));
-          cluster.nodes.get(1).files().unlink(top, NAME);
-          reconnect.run();
-        });
+    makeFileWithACopy(top -> {
+      Runnable reconnect = cluster.network.isolate(cluster.nodes.get(0).name);
+      cluster.pass(Duration.ofSeconds(15));
+      cluster.nodes.get(1).files().unlink(top, NAME);
+      reconnect.run();
+    });
     for (NodeHost host : cluster.nodes) {
       cluster.eventually(() -> assertThat(host.lent().status().regions()).isZero());
     }
@@ -475,16 +462,15 @@ class NewFileFaultsTest extends WorstMoments {
   @Test
   void aCopyIsNotListedAfterItsHostHasDroppedIt() {
     List<InodeId> files = new ArrayList<>();
-    makeFileWithACopy(
-        top -> {
-          NodeHost backup = cluster.nodes.get(1);
-          files.add(backup.files().inodeOf(top, NAME));
-          Runnable reconnect = cluster.network.isolate(cluster.nodes.get(0).name);
-          cluster.eventually(() -> assertThat(backup.lent().hasBytesOf(files.get(0))).isFalse());
-          var unused = cluster.network.drop(call -> call.request().getHome().hasMakeCopy());
-          reconnect.run();
-          cluster.pass(Duration.ofSeconds(5));
-        });
+    makeFileWithACopy(top -> {
+      NodeHost backup = cluster.nodes.get(1);
+      files.add(backup.files().inodeOf(top, NAME));
+      Runnable reconnect = cluster.network.isolate(cluster.nodes.get(0).name);
+      cluster.eventually(() -> assertThat(backup.lent().hasBytesOf(files.get(0))).isFalse());
+      var _ = cluster.network.drop(call -> call.request().getHome().hasMakeCopy());
+      reconnect.run();
+      cluster.pass(Duration.ofSeconds(5));
+    });
 
     assertThat(cluster.consensus.layoutOf(files.get(0)).part(0).inSync()).isEmpty();
   }
@@ -492,14 +478,13 @@ class NewFileFaultsTest extends WorstMoments {
   @Test
   void aRestartedHostKeepsACopyThatIsAboutToBeListed() {
     List<InodeId> files = new ArrayList<>();
-    makeFileWithACopy(
-        top -> {
-          NodeHost backup = cluster.nodes.get(1);
-          files.add(backup.files().inodeOf(top, NAME));
-          backup.kill();
-          cluster.startAgain(backup);
-          cluster.pass(Duration.ofSeconds(1));
-        });
+    makeFileWithACopy(top -> {
+      NodeHost backup = cluster.nodes.get(1);
+      files.add(backup.files().inodeOf(top, NAME));
+      backup.kill();
+      cluster.startAgain(backup);
+      cluster.pass(Duration.ofSeconds(1));
+    });
     cluster.nodes.get(0).kill();
 
     Program survivor = new Program(cluster.nodes.get(1).node());
@@ -575,7 +560,7 @@ class NewFileFaultsTest extends WorstMoments {
         other.write(written, 64 << 10, 8, 1, false);
       }
       deliver.run();
-      var unused = cluster.join(first);
+      var _ = cluster.join(first);
       assertThat(other.read(read, 64 << 10, 16)).containsExactly(1);
     }
     assertThat(slow.files().attributes(file).size()).isEqualTo((64 << 10) + 8);

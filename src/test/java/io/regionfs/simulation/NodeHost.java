@@ -146,16 +146,15 @@ public final class NodeHost extends Host {
 
   @Override
   void boot(SimulatedProcess started) {
-    started.execute(
-        () -> {
-          try {
-            NodeCore core = open(started);
-            node = new Node(started, core, core.fileSystem());
-          } catch (IOException e) {
-            throw new UncheckedIOException(e);
-          }
-          programs.accept(node);
-        });
+    started.execute(() -> {
+      try {
+        NodeCore core = open(started);
+        node = new Node(started, core, core.fileSystem());
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
+      programs.accept(node);
+    });
   }
 
   private NodeCore open(SimulatedProcess started) throws IOException {

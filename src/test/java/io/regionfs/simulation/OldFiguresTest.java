@@ -79,7 +79,7 @@ class OldFiguresTest extends WorstMoments {
   @EnumSource
   void aMoveFindsATarget(Reported reported) throws InterruptedException {
     NodeHost writer = hosts(2);
-    var unused = write(writer, InodeId.ROOT, NAME, 1);
+    var _ = write(writer, InodeId.ROOT, NAME, 1);
     InodeId file = writer.files().inodeOf(InodeId.ROOT, NAME);
     writer.files().sync();
     report(reported);
@@ -92,7 +92,7 @@ class OldFiguresTest extends WorstMoments {
   void theBackupsOfARemovedFileAreFreedBeforeTheNextGetsFewerHosts(int remover) {
     NodeHost writer = hosts(4);
     InodeId top = directory(writer.node(), "stripe", "2", "replicas", "2");
-    var unused = write(writer, top, OLD, 2 * HOST_MIB);
+    var _ = write(writer, top, OLD, 2 * HOST_MIB);
     cluster.awaitRenewals();
     Runnable free = cluster.network.hold(call -> call.request().getHome().hasDropCopy());
     cluster.nodes.get(remover).files().unlink(top, OLD);
@@ -168,15 +168,14 @@ class OldFiguresTest extends WorstMoments {
   void theReportsOfAHostThatRefusesTheQuestionAreBelieved() {
     NodeHost writer = hosts(3);
     cluster.awaitRenewals();
-    var unused =
-        cluster.network.intercept(
-            (call, responder, next) -> {
-              if (call.request().getHome().hasLoad()) {
-                responder.reply(Refusal.of(Errno.EIO, "region 0 is not here"));
-              } else {
-                next.handle(call.request(), responder);
-              }
-            });
+    var _ =
+        cluster.network.intercept((call, responder, next) -> {
+          if (call.request().getHome().hasLoad()) {
+            responder.reply(Refusal.of(Errno.EIO, "region 0 is not here"));
+          } else {
+            next.handle(call.request(), responder);
+          }
+        });
     assertShape(write(writer, directory(writer.node(), "stripe", "2"), NAME, 10), 3, 1);
   }
 
@@ -187,24 +186,23 @@ class OldFiguresTest extends WorstMoments {
 
   private void lose(NodeHost host) {
     cluster.awaitRenewals();
-    var unused = cluster.network.isolate(host.name);
+    var _ = cluster.network.isolate(host.name);
   }
 
   /** Falsifies all renewals from now on. */
   private void report(Reported reported) {
-    var unused =
-        cluster.network.intercept(
-            (call, responder, next) -> {
-              Request.Builder request = call.request().toBuilder();
-              if (request.getMembership().hasRenew()) {
-                var renew = request.getMembershipBuilder().getRenewBuilder();
-                if (reported == Reported.UNKNOWN) {
-                  renew.clearCapacityBytes().clearFabric();
-                }
-                renew.setUsedBytes(renew.getCapacityBytes());
-              }
-              next.handle(request.build(), responder);
-            });
+    var _ =
+        cluster.network.intercept((call, responder, next) -> {
+          Request.Builder request = call.request().toBuilder();
+          if (request.getMembership().hasRenew()) {
+            var renew = request.getMembershipBuilder().getRenewBuilder();
+            if (reported == Reported.UNKNOWN) {
+              renew.clearCapacityBytes().clearFabric();
+            }
+            renew.setUsedBytes(renew.getCapacityBytes());
+          }
+          next.handle(request.build(), responder);
+        });
     cluster.awaitRenewals();
   }
 

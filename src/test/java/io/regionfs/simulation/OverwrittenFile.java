@@ -122,7 +122,7 @@ final class OverwrittenFile extends SharedFile {
     CompletableFuture<Void> before = lastTurn;
     CompletableFuture<Void> own = new CompletableFuture<>();
     lastTurn = own;
-    boolean unused = program.node.process().await(before, LONGEST_TURN);
+    var _ = program.node.process().await(before, LONGEST_TURN);
     useOnce(program, file, choice);
     own.complete(null);
   }

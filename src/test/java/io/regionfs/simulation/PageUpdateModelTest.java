@@ -43,7 +43,7 @@ class PageUpdateModelTest extends WorstMoments {
   /** Without a poller, only locks and refreshes find changes. */
   private void start(String attribute, String value, String coherence, int flags) {
     home = cluster.add(AMPLE_BYTES, "rw");
-    var unused = cluster.add(AMPLE_BYTES, "rw");
+    var _ = cluster.add(AMPLE_BYTES, "rw");
     cluster.awaitRenewals();
     file = makeFile(home.node(), directory(home.node(), attribute, value));
     try (OpenFile first = open(home.node(), file)) {
@@ -192,7 +192,7 @@ class PageUpdateModelTest extends WorstMoments {
     write(program, far, 0, 1);
     settle();
 
-    var unused = cluster.network.drop(call -> call.request().getHome().hasCards());
+    var _ = cluster.network.drop(call -> call.request().getHome().hasCards());
     var neverReturns = cluster.runInBackground(() -> program.write(far, PAGE, PAGE, 7, false));
     cluster.pass(Duration.ofMillis(100));
     assertThat(neverReturns).isNotDone();

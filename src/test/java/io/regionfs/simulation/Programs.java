@@ -181,7 +181,7 @@ final class Programs {
       directories.add(
           new Directory(path, make(node, parent, path), scheduler, features.needsSync()));
     }
-    var unused = make(node, InodeId.ROOT, "/visited");
+    var _ = make(node, InodeId.ROOT, "/visited");
     InodeId limited = make(node, InodeId.ROOT, "/limited");
     Files made =
         new Files(
@@ -253,15 +253,14 @@ final class Programs {
   private void start(NodeHost.Node node, Step program) {
     running.add(node);
     node.process()
-        .execute(
-            () -> {
-              try {
-                program.take();
-              } catch (InterruptedException e) {
-                throw new AssertionError("a call has left its thread interrupted", e);
-              }
-              running.remove(node);
-            });
+        .execute(() -> {
+          try {
+            program.take();
+          } catch (InterruptedException e) {
+            throw new AssertionError("a call has left its thread interrupted", e);
+          }
+          running.remove(node);
+        });
   }
 
   boolean hasFiles() {

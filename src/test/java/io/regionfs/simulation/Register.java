@@ -60,7 +60,7 @@ final class Register {
   Write beginWrite(long number, @Nullable SimulatedProcess writer) {
     settled = null;
     writes.add(new Write(number, moments.getAsLong(), writer));
-    return writes.get(writes.size() - 1);
+    return writes.getLast();
   }
 
   void acknowledge(Write write) {

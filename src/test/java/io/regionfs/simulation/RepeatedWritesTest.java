@@ -30,7 +30,7 @@ class RepeatedWritesTest extends WorstMoments {
       for (int i = 0; i < writesBefore; i++) {
         writer.write(open, 0, 8, 1, false);
       }
-      var unused =
+      var _ =
           nodes
               .get(0)
               .files()
@@ -57,7 +57,7 @@ class RepeatedWritesTest extends WorstMoments {
 
       assertThat(attempts).hasSize(1);
       release.run();
-      var unused = cluster.join(write);
+      var _ = cluster.join(write);
       assertThat(attempts).hasSize(2);
       assertThat(writer.read(open, 512 << 10, 8)).containsExactly(2);
     }
@@ -71,7 +71,7 @@ class RepeatedWritesTest extends WorstMoments {
     Program writer = new Program(start(1).get(0));
     try (OpenFile open = open(writer.node, file)) {
       writer.write(open, 0, 8, 1, true);
-      var unused = cluster.network.cut(cluster.nodes.get(0).name, cluster.nodes.get(2).name);
+      var _ = cluster.network.cut(cluster.nodes.get(0).name, cluster.nodes.get(2).name);
       Predicate<Network.Call> question =
           call -> call.to().equals(second.name) && call.request().getHome().hasFindAppend();
       List<Network.Call> asked = cluster.network.record(question);
@@ -79,9 +79,8 @@ class RepeatedWritesTest extends WorstMoments {
       Runnable deliver =
           cluster.network.drop(question.or(call -> call.request().getHome().hasMakeCopy()));
       CompletableFuture<FsException> failure =
-          cluster.inBackground(
-              () ->
-                  catchThrowableOfType(FsException.class, () -> writer.write(open, 0, 8, 2, true)));
+          cluster.inBackground(() ->
+              catchThrowableOfType(FsException.class, () -> writer.write(open, 0, 8, 2, true)));
       cluster.eventually(() -> assertThat(first.files().attributes(file).size()).isEqualTo(16));
       cluster.nodes.get(0).kill();
       cluster.await(() -> !asked.isEmpty(), () -> "the new home is not asked");
@@ -117,7 +116,7 @@ class RepeatedWritesTest extends WorstMoments {
       cluster.pass(Duration.ofMillis(500));
       assertThat(attempts).as("refused, and not queued beside the write").hasSizeGreaterThan(1);
       release.run();
-      var unused = cluster.join(cut);
+      var _ = cluster.join(cut);
       assertThat(region.stat().size()).isEqualTo(8);
     }
   }
@@ -166,7 +165,7 @@ class RepeatedWritesTest extends WorstMoments {
     backup.kill();
     cluster.startAgain(backup);
     // The service never hears that the backup is given up.
-    var unused =
+    var _ =
         cluster.network.drop(
             call -> call.from().equals(primary.name) && call.request().hasOperation());
     List<Network.Call> repeated = cluster.network.record(append);

@@ -36,7 +36,7 @@ public final class ReplicaHost extends Host {
             null,
             network.transportOf(started),
             new CompositeMeterRegistry());
-    var unused =
+    var _ =
         network.serveOnAllLinks(
             started,
             address,

@@ -178,14 +178,13 @@ class ScarceKeysTest extends WorstMoments {
   @Test
   void aReleaseWithoutRoundsConnectsAgain() {
     begin(FEW);
-    cluster.network.intercept(
-        (call, responder, next) -> {
-          Request.Builder old = call.request().toBuilder();
-          if (old.getHome().hasExpose()) {
-            old.getHomeBuilder().getExposeBuilder().clearNeededOffset().clearNeededLength();
-          }
-          next.handle(old.build(), responder);
-        });
+    cluster.network.intercept((call, responder, next) -> {
+      Request.Builder old = call.request().toBuilder();
+      if (old.getHome().hasExpose()) {
+        old.getHomeBuilder().getExposeBuilder().clearNeededOffset().clearNeededLength();
+      }
+      next.handle(old.build(), responder);
+    });
     openFiles();
     read(0, FILES);
     read(0, FILES);

@@ -171,7 +171,7 @@ final class Scheduler implements AutoCloseable {
   /** A sample, because it is slow. Another thread that needed the monitor would keep the turn. */
   private void checkForMonitors() {
     if (++waits % WAITS_BETWEEN_CHECKS == 0) {
-      long[] self = {Thread.currentThread().getId()};
+      long[] self = {Thread.currentThread().threadId()};
       for (var held :
           ManagementFactory.getThreadMXBean()
               .getThreadInfo(self, true, false)[0]
@@ -256,7 +256,7 @@ final class Scheduler implements AutoCloseable {
         } catch (RuntimeException | Error e) {
           story.fail(e);
         }
-        boolean unused = Thread.interrupted();
+        var _ = Thread.interrupted();
         Objects.requireNonNull(process).checkInvariants();
         task = null;
         process = null;

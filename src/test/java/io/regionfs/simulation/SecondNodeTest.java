@@ -19,7 +19,7 @@ class SecondNodeTest extends WorstMoments {
         call -> call.from().equals(first.name) && call.request().getMembership().hasRenew());
     NodeHost second = cluster.add(AMPLE_BYTES);
     InodeId file = makeFile(second.node(), inner);
-    var unused = first.files().makeFile(top, Name.of("last"), 0666, Program.CALLER);
+    var _ = first.files().makeFile(top, Name.of("last"), 0666, Program.CALLER);
     assertThat(cluster.consensus.holderOf(top)).isEqualTo(first.id());
     first.kill();
 

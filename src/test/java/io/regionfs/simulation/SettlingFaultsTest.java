@@ -20,7 +20,7 @@ class SettlingFaultsTest extends WorstMoments {
     NodeHost writer = cluster.nodes.get(1);
     cluster.pass(Duration.ofSeconds(5)); // the service looks for such files after each join
 
-    var unused = writer.metadata().open(file, true); // and it fails to make the region
+    var _ = writer.metadata().open(file, true); // and it fails to make the region
     open(writer.node(), file).close();
     cluster.pass(Duration.ofSeconds(5));
 
@@ -41,7 +41,7 @@ class SettlingFaultsTest extends WorstMoments {
     cluster.pass(Duration.ofSeconds(5));
     awaitDelegation(holder, top, file);
 
-    var unused = holder.metadata().open(file, true);
+    var _ = holder.metadata().open(file, true);
     var unusedRemoval = holder.metadata().close(file, null);
     assertThat(cluster.consensus.holderOf(file)).isEqualTo(holder.id());
 
@@ -59,7 +59,7 @@ class SettlingFaultsTest extends WorstMoments {
     awaitDelegation(maker, top, top);
     InodeId file = makeFile(maker.node(), top);
 
-    var unused = maker.metadata().open(file, true);
+    var _ = maker.metadata().open(file, true);
     maker.kill();
     cluster.startAgain(maker);
 

@@ -130,7 +130,7 @@ final class Shards {
       NodeId from = scheduler.oneOf(file.layout().hosts());
       NodeHost to = scheduler.oneOf(cluster.nodes);
       tell(program, shard, "moves from " + from + " to " + to);
-      var unused = cluster.operator().move(file.inode(), from, to.name);
+      var _ = cluster.operator().move(file.inode(), from, to.name);
     } catch (FsException | CommandException e) {
       tell(program, shard, "stays: " + e.getMessage());
     }

@@ -176,7 +176,7 @@ public final class SimulatedCluster implements AutoCloseable {
   /** Starts more nodes, and waits until all nodes know them. */
   public void addAll(int count, long memoryBytes, String... mountOptions) {
     for (int i = 0; i < count; i++) {
-      var unused = add(memoryBytes, mountOptions);
+      var _ = add(memoryBytes, mountOptions);
     }
   }
 
@@ -204,11 +204,10 @@ public final class SimulatedCluster implements AutoCloseable {
       if (!alive && other.equals(host)) {
         continue; // it is paused or cut off
       }
-      eventually(
-          () ->
-              assertThat(other.metadata().isAlive(host.id()))
-                  .as("%s lives for %s", host, other)
-                  .isEqualTo(alive));
+      eventually(() ->
+          assertThat(other.metadata().isAlive(host.id()))
+              .as("%s lives for %s", host, other)
+              .isEqualTo(alive));
     }
   }
 
@@ -229,11 +228,10 @@ public final class SimulatedCluster implements AutoCloseable {
 
   /** {@link #inBackground} for a task without a result. */
   public CompletableFuture<Boolean> runInBackground(Runnable task) {
-    return inBackground(
-        () -> {
-          task.run();
-          return true;
-        });
+    return inBackground(() -> {
+      task.run();
+      return true;
+    });
   }
 
   /** Lets time pass until the result is there. */

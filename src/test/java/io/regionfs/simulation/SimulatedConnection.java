@@ -54,17 +54,16 @@ final class SimulatedConnection implements Connection {
     CompletableFuture<Void> done = new CompletableFuture<>();
     inFlight.add(done);
     if (!fabric.network.refusesCalls(process.host, peer.fabric.process.host)) {
-      forth.send(
-          () -> {
-            fenced.forEach(peer::drop);
-            if (peer.accept(this)) {
-              heardAt = answeredAt = scheduler.now();
-              scheduler.after(HEARTBEAT, this::beat);
-              back.send(() -> complete(done));
-            } else {
-              reset(Reason.DISCONNECTED);
-            }
-          });
+      forth.send(() -> {
+        fenced.forEach(peer::drop);
+        if (peer.accept(this)) {
+          heardAt = answeredAt = scheduler.now();
+          scheduler.after(HEARTBEAT, this::beat);
+          back.send(() -> complete(done));
+        } else {
+          reset(Reason.DISCONNECTED);
+        }
+      });
     }
     await(done, deadline.toNanos());
   }
@@ -158,28 +157,25 @@ final class SimulatedConnection implements Connection {
     for (SimulatedBatch.Piece piece : pieces) {
       onStep(piece, false);
       forth.occupy(piece.bytes().length);
-      forth.send(
-          () -> {
-            scheduler.story.detail(
-                () -> process.host + " > " + peer.fabric.process.host + ": " + piece);
-            scheduler.story.record(piece.remote() + piece.bytes().length);
-            onStep(piece, true);
-            if (isAccepted() && !piece.carryOutAt(peer.fabric)) {
-              reset(Reason.REMOTE_ACCESS);
-              peer.drop(this);
-            }
-          });
+      forth.send(() -> {
+        scheduler.story.detail(
+            () -> process.host + " > " + peer.fabric.process.host + ": " + piece);
+        scheduler.story.record(piece.remote() + piece.bytes().length);
+        onStep(piece, true);
+        if (isAccepted() && !piece.carryOutAt(peer.fabric)) {
+          reset(Reason.REMOTE_ACCESS);
+          peer.drop(this);
+        }
+      });
     }
-    forth.send(
-        () -> {
-          if (open && isAccepted()) {
-            back.send(
-                () -> {
-                  pieces.forEach(SimulatedBatch.Piece::complete);
-                  complete(done);
-                });
-          }
+    forth.send(() -> {
+      if (open && isAccepted()) {
+        back.send(() -> {
+          pieces.forEach(SimulatedBatch.Piece::complete);
+          complete(done);
         });
+      }
+    });
   }
 
   private void onStep(SimulatedBatch.Piece piece, boolean arrived) {
@@ -222,8 +218,7 @@ final class SimulatedConnection implements Connection {
     try {
       while (true) {
         try {
-          boolean unused =
-              process.await(batch.done, Duration.ofNanos(batch.deadline - process.nanos()));
+          var _ = process.await(batch.done, Duration.ofNanos(batch.deadline - process.nanos()));
           interrupted |= Thread.interrupted();
           await(batch);
           return;

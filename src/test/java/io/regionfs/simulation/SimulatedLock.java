@@ -42,7 +42,7 @@ final class SimulatedLock implements Lock {
 
   @Override
   public void lockInterruptibly() throws InterruptedException {
-    boolean unused = tryLock(Long.MAX_VALUE, TimeUnit.NANOSECONDS);
+    var _ = tryLock(Long.MAX_VALUE, TimeUnit.NANOSECONDS);
   }
 
   @Override
@@ -103,7 +103,7 @@ final class SimulatedLock implements Lock {
       holds = 1;
       unlock();
       try {
-        boolean unused = process.waitUntil(() -> !unsignalled.contains(self), mostNanos);
+        boolean _ = process.waitUntil(() -> !unsignalled.contains(self), mostNanos);
       } finally {
         unsignalled.remove(self);
         lock();
@@ -115,7 +115,7 @@ final class SimulatedLock implements Lock {
     @Override
     @SuppressWarnings("WaitNotInLoop") // the caller loops
     public void await() throws InterruptedException {
-      long unused = awaitNanos(Long.MAX_VALUE);
+      var _ = awaitNanos(Long.MAX_VALUE);
     }
 
     @Override

@@ -206,7 +206,7 @@ public final class SimulatedProcess implements Environment {
       return future.isDone();
     }
     Scheduler.Strand self = scheduler.currentStrand();
-    var unused = future.whenComplete((value, failure) -> self.wake());
+    var _ = future.whenComplete((value, failure) -> self.wake());
     return waitUntil(future::isDone, most.toNanos());
   }
 

@@ -40,7 +40,7 @@ final class Simulation {
     features = usesWords ? Features.of(scheduler).withOnlyWords() : Features.of(scheduler);
     faults = new Faults(cluster);
     if (scheduler.oneIn(8)) {
-      var unused = new OlderProgram(cluster, faults);
+      var _ = new OlderProgram(cluster, faults);
     }
     cluster.network.delayRepeatedRefusals();
     cluster.consensus.watchLayouts(new ListedCopies(cluster));
@@ -115,7 +115,7 @@ final class Simulation {
       faults.preferCuts();
     }
     if (features.loads().contains(Features.Load.LOCKS)) {
-      var unused = cluster.network.intercept(new OrphanedChanges(cluster, faults));
+      var _ = cluster.network.intercept(new OrphanedChanges(cluster, faults));
     }
     Duration early = WITH_FAULTS.multipliedBy(2).dividedBy(3);
     faults.cutPowerWithin(early, features, programs::onPowerLoss);
@@ -156,28 +156,21 @@ final class Simulation {
     if (features.powerLoss()) {
       cluster.operator().repairQuotas(); // lost bytes count until then
     }
-    cluster.eventually(
-        () -> {
-          QuotaMessages.Checked counted = cluster.operator().checkQuotas();
-          if (!counted.right()) {
-            throw new AssertionError("the quotas do not add up: " + counted);
-          }
-        });
+    cluster.eventually(() -> {
+      QuotaMessages.Checked counted = cluster.operator().checkQuotas();
+      if (!counted.right()) {
+        throw new AssertionError("the quotas do not add up: " + counted);
+      }
+    });
     Programs.removeAll(cluster.nodes.get(0).node(), InodeId.ROOT);
     for (NodeHost host : cluster.nodes) {
-      cluster.eventually(
-          () -> {
-            LentMemory lent = host.node().core().lent();
-            if (lent.status().regions() > 0 || lent.status().allocatedBytes() > 0) {
-              throw new AssertionError(
-                  "no file is left, but "
-                      + host
-                      + " has "
-                      + lent.someFiles(5)
-                      + ": "
-                      + lent.status());
-            }
-          });
+      cluster.eventually(() -> {
+        LentMemory lent = host.node().core().lent();
+        if (lent.status().regions() > 0 || lent.status().allocatedBytes() > 0) {
+          throw new AssertionError(
+              "no file is left, but " + host + " has " + lent.someFiles(5) + ": " + lent.status());
+        }
+      });
     }
   }
 }

@@ -22,10 +22,9 @@ class SimulationTest {
   void nothingIsStaleOrLostAndEveryCallEnds(long seed) throws IOException {
     Simulation.run(seed)
         .failure()
-        .ifPresent(
-            story -> {
-              throw new AssertionError(story + "\nTo repeat it: scripts/simulate --seed " + seed);
-            });
+        .ifPresent(story -> {
+          throw new AssertionError(story + "\nTo repeat it: scripts/simulate --seed " + seed);
+        });
   }
 
   @Test

@@ -17,7 +17,7 @@ class SlowRestartTest extends LockCases {
   private static final Duration LEASE_AND_MORE = Duration.ofSeconds(13);
 
   private CompletableFuture<OpenFile> waiterBehindKilledHolder() {
-    var unused = locked(b, file);
+    var _ = locked(b, file);
     CompletableFuture<OpenFile> waiter = waiting(c, file, 2);
     b.kill();
     return waiter;
@@ -26,7 +26,7 @@ class SlowRestartTest extends LockCases {
   @Test
   void locksAreKeptForAMinuteAtMost() {
     CompletableFuture<OpenFile> waiter = waiterBehindKilledHolder();
-    var unused = b.announceSuccessor();
+    var _ = b.announceSuccessor();
     cluster.pass(Duration.ofSeconds(55));
     assertThat(waiter).isNotDone();
     cluster.pass(Duration.ofSeconds(8));
@@ -52,7 +52,7 @@ class SlowRestartTest extends LockCases {
     new Program(a.node()).write(open(a.node(), file), 0, 8, 1, false);
     OpenFile far = open(b.node(), file);
     a.kill();
-    var unused = a.announceSuccessor();
+    var _ = a.announceSuccessor();
     var append = cluster.runInBackground(() -> new Program(b.node()).write(far, 0, 8, 2, true));
     cluster.pass(Duration.ofSeconds(50));
     assertThat(append).isNotDone();

@@ -60,16 +60,15 @@ class StarvedWritesTest extends WorstMoments {
       writer.write(open, 0, 8, 1, false);
       Predicate<Network.Call> asks = fromWriter(HomeCall::hasReserveAppend);
       Predicate<Network.Call> stores = fromWriter(HomeCall::hasStore);
-      cluster.network.intercept(
-          (call, responder, next) -> {
-            if (asks.test(call) || stores.test(call)) {
-              long size = asks.test(call) ? SIZE : 0;
-              var unused = cluster.runInBackground(() -> truncate(home.node(), file, size));
-            }
-            cluster.scheduler.after(
-                asks.or(stores).test(call) ? Duration.ofMillis(100).toNanos() : 0,
-                () -> next.handle(call.request(), responder));
-          });
+      cluster.network.intercept((call, responder, next) -> {
+        if (asks.test(call) || stores.test(call)) {
+          long size = asks.test(call) ? SIZE : 0;
+          var _ = cluster.runInBackground(() -> truncate(home.node(), file, size));
+        }
+        cluster.scheduler.after(
+            asks.or(stores).test(call) ? Duration.ofMillis(100).toNanos() : 0,
+            () -> next.handle(call.request(), responder));
+      });
       List<Network.Call> turns = cluster.network.record(fromWriter(HomeCall::hasCommitAppend));
 
       var written = cluster.runInBackground(() -> writer.write(open, 8, 8, 2, false));
@@ -134,10 +133,8 @@ class StarvedWritesTest extends WorstMoments {
   }
 
   private void delay(Predicate<Network.Call> which, Duration time) {
-    cluster.network.intercept(
-        (call, responder, next) ->
-            cluster.scheduler.after(
-                which.test(call) ? time.toNanos() : 0,
-                () -> next.handle(call.request(), responder)));
+    cluster.network.intercept((call, responder, next) ->
+        cluster.scheduler.after(
+            which.test(call) ? time.toNanos() : 0, () -> next.handle(call.request(), responder)));
   }
 }

@@ -133,11 +133,10 @@ final class StoredArray {
               .filter(store -> store.offset >= from && store.offset < from + Program.MOST_BYTES)
               .filter(store -> words[(store.offset - from) / Long.BYTES] == 0 && isNeeded(store))
               .findFirst();
-      missing.ifPresent(
-          store ->
-              fail(
-                  "it has no mark, and lacks the store of %s at %d, which is %s"
-                      .formatted(store.node, store.offset, store.state)));
+      missing.ifPresent(store ->
+          fail(
+              "it has no mark, and lacks the store of %s at %d, which is %s"
+                  .formatted(store.node, store.offset, store.state)));
     }
 
     private boolean isNeeded(Store store) {

@@ -57,13 +57,12 @@ final class Story {
 
   /** Adds a message, with its time, to the {@link #trace}. */
   void record(String from, String to, Message message) {
-    detail(
-        () ->
-            from
-                + " > "
-                + to
-                + ": "
-                + TextFormat.printer().emittingSingleLine(true).printToString(message));
+    detail(() ->
+        from
+            + " > "
+            + to
+            + ": "
+            + TextFormat.printer().emittingSingleLine(true).printToString(message));
     record(Arrays.hashCode(message.toByteArray()));
   }
 

@@ -32,22 +32,20 @@ class UnwrittenPartsTest extends WorstMoments {
     writer = cluster.add(AMPLE_BYTES, "dirsync");
     other = cluster.add(AMPLE_BYTES, "dirsync");
     Runnable deliver =
-        cluster.network.drop(
-            call ->
-                call.from().equals(writer.name)
-                    && call.to().equals(second.name)
-                    && call.request().getHome().getAttach().getMayBeNew());
+        cluster.network.drop(call ->
+            call.from().equals(writer.name)
+                && call.to().equals(second.name)
+                && call.request().getHome().getAttach().getMayBeNew());
     var writing =
-        cluster.runInBackground(
-            () -> {
-              try (OpenFile open = open(writer.node(), file)) {
-                new Program(writer.node()).write(open, STRIPE_BYTES, 8, 1, false);
-              }
-            });
+        cluster.runInBackground(() -> {
+          try (OpenFile open = open(writer.node(), file)) {
+            new Program(writer.node()).write(open, STRIPE_BYTES, 8, 1, false);
+          }
+        });
     finishWrite =
         () -> {
           deliver.run();
-          var unused = cluster.join(writing);
+          var _ = cluster.join(writing);
         };
     cluster.pass(Duration.ofSeconds(1));
   }
@@ -62,7 +60,7 @@ class UnwrittenPartsTest extends WorstMoments {
 
   @Test
   void theSecondPartMoves() throws InterruptedException {
-    var unused = cluster.operator().move(file, second.id(), other.name);
+    var _ = cluster.operator().move(file, second.id(), other.name);
 
     assertThat(layout().primaries()).containsExactly(home.id(), other.id());
     assertThatTheWriteArrives();

@@ -200,7 +200,7 @@ final class VisitedFile {
   void check(Program program) {
     FileSystem calls = program.node.calls();
     int before = returned;
-    int unused = find(program);
+    var _ = find(program);
     Map<Field, Integer> seen = new EnumMap<>(Field.class);
     int written;
     try (OpenFile file = calls.open(inode, Program.O_RDONLY, ROOT)) {
@@ -229,15 +229,14 @@ final class VisitedFile {
 
   private void requireAllUpTo(
       int last, String relation, Program program, Map<Field, Integer> seen) {
-    seen.forEach(
-        (field, number) -> {
-          int least = lastChangeOf(field, last);
-          if (number < least) {
-            fail(
-                program,
-                "has " + seen + ": change " + last + " " + relation + " " + field + " " + least);
-          }
-        });
+    seen.forEach((field, number) -> {
+      int least = lastChangeOf(field, last);
+      if (number < least) {
+        fail(
+            program,
+            "has " + seen + ": change " + last + " " + relation + " " + field + " " + least);
+      }
+    });
   }
 
   private void fail(Program program, String what) {

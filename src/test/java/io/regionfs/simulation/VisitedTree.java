@@ -49,7 +49,7 @@ final class VisitedTree {
     List<Name> path = new ArrayList<>(scheduler.oneOf(directories));
     if (directories.size() < MOST_DIRECTORIES) {
       Name name = Name.of("room" + ++lastNumber);
-      var unused =
+      var _ =
           program
               .node
               .calls()

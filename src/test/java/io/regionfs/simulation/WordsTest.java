@@ -92,11 +92,10 @@ class WordsTest extends WorstMoments {
 
     cluster.inParallel(
         opens.stream()
-            .<Runnable>map(
-                open ->
-                    () ->
-                        assertThat(open.words().use(ADD.waitingForMultipleOf(2)).current())
-                            .isEqualTo(2))
+            .<Runnable>map(open ->
+                () ->
+                    assertThat(open.words().use(ADD.waitingForMultipleOf(2)).current())
+                        .isEqualTo(2))
             .toList());
 
     assertThat(words).hasSize(2);
@@ -109,7 +108,7 @@ class WordsTest extends WorstMoments {
     WordWaits.Wait wait = await(open, 0, WordCondition.atLeast(1));
 
     assertThat(home().lent().wordWatches().size()).isEqualTo(1);
-    var unused = open.words().use(ADD);
+    var _ = open.words().use(ADD);
     assertThat(wait.outcome()).isCompletedWithValue(true);
   }
 
@@ -129,13 +128,13 @@ class WordsTest extends WorstMoments {
             });
 
     for (int round = 1; round <= 200; round++) {
-      Runnable unused = watches.add(word, WordCondition.atLeast(round), met -> {});
+      Runnable _ = watches.add(word, WordCondition.atLeast(round), met -> {});
       cluster.pass(Duration.ofMillis(1));
       watches.onChanged(file, 0, value.incrementAndGet(), watches.mark());
     }
 
     assertThat(reads.get() - 200).as("scans, besides one read for each watch").isLessThan(40);
-    Runnable unused = watches.add(word, WordCondition.atLeast(201), met -> {});
+    Runnable _ = watches.add(word, WordCondition.atLeast(201), met -> {});
     value.incrementAndGet();
     cluster.pass(WordWatches.BRIEF);
     assertThat(watches.size()).isZero();
@@ -155,7 +154,7 @@ class WordsTest extends WorstMoments {
 
     assertThat(words).hasSizeLessThanOrEqualTo(3);
     assertThat(home().lent().wordWatches().size()).isEqualTo(1);
-    var unused = opens.get(2).words().use(WordCall.change(0, WordChange.swap(400)));
+    var _ = opens.get(2).words().use(WordCall.change(0, WordChange.swap(400)));
     cluster.pass(Duration.ofMillis(100));
     assertThat(waits.stream().filter(wait -> wait.outcome().isDone())).hasSize(400);
     waits.forEach(wait -> wait.outcome().cancel(false));
@@ -170,7 +169,7 @@ class WordsTest extends WorstMoments {
     cluster.pass(Duration.ofSeconds(1));
 
     for (long value : new long[] {7, 0}) {
-      var unused = opens.get(0).words().use(WordCall.change(0, WordChange.swap(value)));
+      var _ = opens.get(0).words().use(WordCall.change(0, WordChange.swap(value)));
     }
 
     for (WordWaits.Wait wait : waits) {
@@ -220,13 +219,11 @@ class WordsTest extends WorstMoments {
         }
         cluster.pass(Duration.ofNanos(random.nextInt(1 << random.nextInt(24))));
       }
-      cluster.eventually(
-          () -> {
-            for (Begun one : begun) {
-              assertThat(one.waiting.outcome().isDone())
-                  .isEqualTo(one.until.isMetBy(values[one.word]));
-            }
-          });
+      cluster.eventually(() -> {
+        for (Begun one : begun) {
+          assertThat(one.waiting.outcome().isDone()).isEqualTo(one.until.isMetBy(values[one.word]));
+        }
+      });
       for (Begun one : begun) {
         if (one.waiting.outcome().isDone()) {
           assertThat(one.waiting.value()).isBetween(one.before, values[one.word]);
@@ -246,7 +243,7 @@ class WordsTest extends WorstMoments {
     WordCall load = WordCall.load(8).waitingFor(WordCondition.differsFrom(0));
     WordWaits.Wait timed = opens.get(1).words().beginWait(load, OptionalLong.empty(), 1_000_000);
 
-    var unused = opens.get(2).words().use(ADD);
+    var _ = opens.get(2).words().use(ADD);
     cluster.pass(Duration.ofSeconds(2));
     assertThat(timed.outcome()).isCompletedWithValue(false);
     cluster.pass(Duration.ofSeconds(30));
@@ -271,9 +268,8 @@ class WordsTest extends WorstMoments {
   void aChangeWhoseAnswerIsLostWithItsHomeIsMadeOnce(boolean moves) throws InterruptedException {
     List<OpenFile> opens = openEverywhere();
     Runnable answer =
-        cluster.network.intercept(
-            (call, responder, next) ->
-                next.handle(call.request(), changesWord(call) ? reply -> {} : responder));
+        cluster.network.intercept((call, responder, next) ->
+            next.handle(call.request(), changesWord(call) ? reply -> {} : responder));
     var old = cluster.inBackground(() -> opens.get(1).words().use(ADD).old());
     cluster.pass(Duration.ofMillis(500));
     Runnable repeat = cluster.network.drop(WordsTest::changesWord);
@@ -297,7 +293,7 @@ class WordsTest extends WorstMoments {
     cluster.consensus.afterEachCommit(
         () -> most.accumulateAndGet(cluster.consensus.layoutOf(file).hosts().size(), Math::max));
     for (long at = 0; at < SIZE; at += SIZE / 16) {
-      var unused = opens.get(0).words().use(WordCall.change(at, WordChange.add(1)));
+      var _ = opens.get(0).words().use(WordCall.change(at, WordChange.add(1)));
     }
 
     cluster.inParallel(
@@ -325,16 +321,15 @@ class WordsTest extends WorstMoments {
           }
         };
     changeEachStretch.run();
-    var unused = cluster.network.slowDown(cluster.nodes.get(2).name);
+    var _ = cluster.network.slowDown(cluster.nodes.get(2).name);
     var changes =
-        cluster.inBackground(
-            () -> {
-              while (cluster.consensus.layoutOf(file).home().equals(home().id())) {
-                changeEachStretch.run();
-                cluster.pass(Duration.ofMillis(10));
-              }
-              return changed;
-            });
+        cluster.inBackground(() -> {
+          while (cluster.consensus.layoutOf(file).home().equals(home().id())) {
+            changeEachStretch.run();
+            cluster.pass(Duration.ofMillis(10));
+          }
+          return changed;
+        });
 
     moveAway();
 
@@ -344,7 +339,7 @@ class WordsTest extends WorstMoments {
 
   private void moveAway() throws InterruptedException {
     NodeHost target = cluster.nodes.get(2);
-    var unused = cluster.operator().move(file, home().id(), target.name);
+    var _ = cluster.operator().move(file, home().id(), target.name);
     assertThat(cluster.consensus.layoutOf(file).home()).isEqualTo(target.id());
   }
 
@@ -399,7 +394,7 @@ class WordsTest extends WorstMoments {
     assertThatThrownBy(
             () -> {
               for (long offset = 0; offset < SIZE; offset += 4096) {
-                var unused = opens.get(1).words().use(WordCall.change(offset, WordChange.add(1)));
+                var _ = opens.get(1).words().use(WordCall.change(offset, WordChange.add(1)));
               }
             })
         .isInstanceOfSatisfying(

@@ -68,13 +68,12 @@ abstract class WorstMoments {
 
   /** Makes files in a directory until it, or another file there, is delegated to the host. */
   void awaitDelegation(NodeHost holder, InodeId top, InodeId file) {
-    cluster.eventually(
-        () -> {
-          Name name = Name.of("made at " + cluster.scheduler.now());
-          boolean delegated = cluster.consensus.holderOf(file).equals(holder.id());
-          var unused = holder.files().makeFile(top, name, 0666, Program.CALLER);
-          assertThat(delegated).isTrue();
-        });
+    cluster.eventually(() -> {
+      Name name = Name.of("made at " + cluster.scheduler.now());
+      boolean delegated = cluster.consensus.holderOf(file).equals(holder.id());
+      var _ = holder.files().makeFile(top, name, 0666, Program.CALLER);
+      assertThat(delegated).isTrue();
+    });
   }
 
   /** Returns when the host's lease has ended. The result ends the cut. */
@@ -95,11 +94,10 @@ abstract class WorstMoments {
   Running inBackground(Runnable call) {
     CompletableFuture<Thread> thread = new CompletableFuture<>();
     var failure =
-        cluster.inBackground(
-            () -> {
-              thread.complete(Thread.currentThread());
-              return catchThrowableOfType(FsException.class, call::run);
-            });
+        cluster.inBackground(() -> {
+          thread.complete(Thread.currentThread());
+          return catchThrowableOfType(FsException.class, call::run);
+        });
     return new Running(cluster.join(thread), failure);
   }
 

@@ -113,15 +113,14 @@ class LentMemoryRaceTest {
     try (LentMemoryFixture host = new LentMemoryFixture(16 << 20)) {
       AtomicReference<RegionSlot> latest = new AtomicReference<>();
       Future<?> writer =
-          CompletableFuture.runAsync(
-              () -> {
-                for (long inode = 1; inode <= 5 * STEPS; inode++) {
-                  Region region = host.open(inode);
-                  latest.set(host.memory.find(new InodeId(inode)).slot());
-                  region.write(firstOffset, host.buffer, 0, 100);
-                  host.memory.drop(new InodeId(inode));
-                }
-              });
+          CompletableFuture.runAsync(() -> {
+            for (long inode = 1; inode <= 5 * STEPS; inode++) {
+              Region region = host.open(inode);
+              latest.set(host.memory.find(new InodeId(inode)).slot());
+              region.write(firstOffset, host.buffer, 0, 100);
+              host.memory.drop(new InodeId(inode));
+            }
+          });
       Set<Long> withoutFile = new HashSet<>();
       while (!writer.isDone()) {
         RegionSlot slot = latest.get();
@@ -147,16 +146,15 @@ class LentMemoryRaceTest {
         Step step = steps.get(i);
         Random random = new Random(seed + i);
         results.add(
-            threads.submit(
-                () -> {
-                  try (AnonymousBuffer buffer = new AnonymousBuffer(200_000)) {
-                    Memory.fill(buffer.address(), 50_000, (byte) 9);
-                    for (int n = 0; n < STEPS; n++) {
-                      step.run(region, buffer, random);
-                      Memory.fill(buffer.address(), 50_000, (byte) 9);
-                    }
-                  }
-                }));
+            threads.submit(() -> {
+              try (AnonymousBuffer buffer = new AnonymousBuffer(200_000)) {
+                Memory.fill(buffer.address(), 50_000, (byte) 9);
+                for (int n = 0; n < STEPS; n++) {
+                  step.run(region, buffer, random);
+                  Memory.fill(buffer.address(), 50_000, (byte) 9);
+                }
+              }
+            }));
       }
       for (Future<?> result : results) {
         result.get(120, TimeUnit.SECONDS);

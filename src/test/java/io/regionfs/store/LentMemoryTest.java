@@ -122,14 +122,13 @@ class LentMemoryTest {
   void theDirectoryBelongsToOneAtATime() throws IOException {
     try (LentMemoryFixture host = new LentMemoryFixture(MIB)) {
       LentMemoryOptions options = TestMemory.options(host.directory, MIB, MIB);
-      assertThatThrownBy(
-              () ->
-                  LentMemory.open(
-                      SystemEnvironment.ofProcess(),
-                      options,
-                      host.fabric,
-                      LentMemoryFixture.SELF,
-                      AnonymousBuffer::new))
+      assertThatThrownBy(() ->
+              LentMemory.open(
+                  SystemEnvironment.ofProcess(),
+                  options,
+                  host.fabric,
+                  LentMemoryFixture.SELF,
+                  AnonymousBuffer::new))
           .isInstanceOf(IOException.class)
           .hasMessageContaining("in use by another mount");
       assertThat(MemoryDirectory.delete(host.directory)).isFalse();

@@ -50,13 +50,12 @@ class RegionLeakIT extends SharedCluster {
     for (int i = 0; i < regions; i++) {
       cycle(i);
     }
-    Polling.awaitPassed(
-        () -> {
-          cycle(0); // on a busy machine a connection may have been lost: it is made again
-          cycle(1);
-          assertThat(Holdings.settled(cluster, 1, 2))
-              .matches(now -> isAsBefore(now, before), "as before: " + before);
-        });
+    Polling.awaitPassed(() -> {
+      cycle(0); // on a busy machine a connection may have been lost: it is made again
+      cycle(1);
+      assertThat(Holdings.settled(cluster, 1, 2))
+          .matches(now -> isAsBefore(now, before), "as before: " + before);
+    });
     long[] resident = resident();
     System.out.printf(
         "%d regions: %s; the nodes' KiB %s, then %s%n",

@@ -87,34 +87,31 @@ public final class FakeMemory implements LockClock {
 
     @Override
     public void write(long offset, int position, int length) {
-      steps.add(
-          () -> {
-            int part = left < 0 ? length / 2 : length;
-            bytes.put((int) offset, own, position, part);
-          });
+      steps.add(() -> {
+        int part = left < 0 ? length / 2 : length;
+        bytes.put((int) offset, own, position, part);
+      });
     }
 
     @Override
     public void writeWord(long offset, long value) {
-      steps.add(
-          () -> {
-            if (left >= 0 || onlyDisconnects) {
-              bytes.putLong((int) offset, value);
-            }
-          });
+      steps.add(() -> {
+        if (left >= 0 || onlyDisconnects) {
+          bytes.putLong((int) offset, value);
+        }
+      });
     }
 
     @Override
     public void compareAndSwap(long offset, long expected, long value) {
-      steps.add(
-          () -> {
-            if (left >= 0 || onlyDisconnects) {
-              old = bytes.getLong((int) offset);
-              if (old == expected) {
-                bytes.putLong((int) offset, value);
-              }
-            }
-          });
+      steps.add(() -> {
+        if (left >= 0 || onlyDisconnects) {
+          old = bytes.getLong((int) offset);
+          if (old == expected) {
+            bytes.putLong((int) offset, value);
+          }
+        }
+      });
     }
 
     @Override

@@ -21,7 +21,8 @@ class AllLinksIT {
       dd if=/mnt/r/file iflag=direct bs=1M count=4 status=none >/dev/null; sleep 1 # opens the lanes
       before=$(received)
       dd if=/mnt/r/file iflag=direct bs=1M status=none | cmp - file || exit
-      join <(echo "$before") <(received) | awk '{ print int(($3 - $2) / 2 ^ 20) }'""";
+      join <(echo "$before") <(received) | awk '{ print int(($3 - $2) / 2 ^ 20) }'\
+      """;
 
   private static List<Integer> mibByLink(SshHosts hosts, String reader) throws Exception {
     return hosts.on(reader, READ).succeeded().out().lines().map(Integer::valueOf).toList();

@@ -17,14 +17,14 @@ class CopyRuleIT {
   /** {@code job OPTION... -- SCRIPT} runs the script in a cluster with a writable cache. */
   private static String start() {
     return """
-        set -e; umask 022
-        export rule='/usr/bin/python3 %s' seed=%d
-        $rule origin origin; mkdir plain; cp -r origin plain/data
-        job() {
-          regionfs run /tmp/m --memory 64M --cache w/data=origin --cache-writable "${@:1:$#-1}" sh -ec "${@: -1}"
-        }
-        $rule change 1$seed plain $PWD/origin
-        """
+    set -e; umask 022
+    export rule='/usr/bin/python3 %s' seed=%d
+    $rule origin origin; mkdir plain; cp -r origin plain/data
+    job() {
+      regionfs run /tmp/m --memory 64M --cache w/data=origin --cache-writable "${@:1:$#-1}" sh -ec "${@: -1}"
+    }
+    $rule change 1$seed plain $PWD/origin
+    """
         .formatted(Shell.TOP.resolve("src/test/resources/copy_rule.py"), Seeds.choose());
   }
 

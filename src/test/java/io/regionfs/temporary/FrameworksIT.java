@@ -23,6 +23,8 @@ class FrameworksIT {
   private static final Path EXAMPLE = Shell.TOP.resolve("docs/examples/training");
   private static final String WITH_PYTHON =
       "env PATH='%s/bin':\"$PATH\" ".formatted(System.getProperty("regionfs.frameworks"));
+
+  @SuppressWarnings("InlineFormatString") // a script of its own
   private static final String TRAIN =
       """
       export RANK=$SLURM_PROCID LOCAL_RANK=0 WORLD_SIZE=2 MASTER_ADDR=gpu01 MASTER_PORT=29500
@@ -71,7 +73,7 @@ class FrameworksIT {
       String plain =
           "MASTER_ADDR=gpu01 MASTER_PORT=29500 srun --nodes=2 --ntasks=2 python3 train.py";
       assertThat(job.run(WITH_PYTHON + plain + " inputs plain --step-seconds 0"))
-          .endsWith(said.get(said.size() - 1));
+          .endsWith(said.getLast());
       awaitNoTracesOfOurs(hosts, "gpu01", "gpu02");
     }
   }

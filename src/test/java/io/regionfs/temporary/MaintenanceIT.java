@@ -103,11 +103,9 @@ class MaintenanceIT {
       ExecutorService shells = DaemonThreads.pool("drain");
       List<Future<Shell.Result>> drains =
           Stream.of("gpu01", "gpu02")
-              .map(
-                  host ->
-                      shells.submit(
-                          () ->
-                              hosts.on(host, "PATH=$PWD/bin:$PATH regionfs umount --drain /mnt/r")))
+              .map(host ->
+                  shells.submit(
+                      () -> hosts.on(host, "PATH=$PWD/bin:$PATH regionfs umount --drain /mnt/r")))
               .toList();
       for (Future<Shell.Result> drain : drains) {
         drain.get().succeeded();

@@ -18,7 +18,8 @@ class RunCacheIT {
         """
         mkdir a b; echo one >a/f; echo left out >a/f.tmp; head -c 3M /dev/zero >b/g
         regionfs run /tmp/m --hosts gpu01,gpu02 --memory 32M --cache in/a=a --cache in/b=b --cache-exclude '*.tmp' \\
-          --cache-writable --persist ck=saved -- ssh gpu02 'cd /tmp/m; touch in/a/index ck/f; ls in/a; cat in/a/f; cat in/b/g | wc -c'""";
+          --cache-writable --persist ck=saved -- ssh gpu02 'cd /tmp/m; touch in/a/index ck/f; ls in/a; cat in/a/f; cat in/b/g | wc -c'\
+        """;
     try (SshHosts hosts = new SshHosts(2)) {
       Shell.Result result = hosts.on("gpu01", script).succeeded();
       assertThat(result.out()).isEqualTo("f\nindex\none\n3145728\n");
@@ -41,7 +42,8 @@ class RunCacheIT {
         regionfs run /tmp/m --hosts gpu01 --memory 32M --cache ck/in=a --cache-writable --stage-out out -- sh -ec '
           cd /tmp/m/ck; echo index >in/d/i; mkdir in/more; echo deep >in/more/x
           ln -s in/d/i near; ln -s $PWD/in/more far; ln -s $PWD/in/d/f old'
-        cd out/ck; ls; cat near far/x; readlink old""";
+        cd out/ck; ls; cat near far/x; readlink old\
+        """;
     try (SshHosts hosts = new SshHosts(1)) {
       Shell.Result result = hosts.on("gpu01", script).succeeded();
       assertThat(result.out()).isEqualTo("far\nin\nnear\nold\nindex\ndeep\n/tmp/m/ck/in/d/f\n");
@@ -57,7 +59,8 @@ class RunCacheIT {
 
         start_s3 env
         regionfs run /tmp/m --hosts gpu01 --memory 32M --cache in=s3://datasets/imagenet --endpoint-url "$AWS_ENDPOINT_URL" \\
-          --persist ck=saved -- sh -c 'cat /tmp/m/in/train/shard-0.tar; pgrep -c -f "cache [l]ogin"; true'""";
+          --persist ck=saved -- sh -c 'cat /tmp/m/in/train/shard-0.tar; pgrep -c -f "cache [l]ogin"; true'\
+        """;
     String functions = S3Server.shellFunctions();
     try (SshHosts hosts = new SshHosts(1)) {
       assertThat(hosts.on("gpu01", functions + script).succeeded().out()).isEqualTo("sample\n0\n");
@@ -70,7 +73,8 @@ class RunCacheIT {
     String script =
         """
         mkdir -p a staged/in; touch staged/in/f
-        regionfs run /tmp/m --hosts gpu01 --memory 32M --stage-in staged --cache in=a -- echo started""";
+        regionfs run /tmp/m --hosts gpu01 --memory 32M --stage-in staged --cache in=a -- echo started\
+        """;
     try (SshHosts hosts = new SshHosts(1)) {
       Shell.Result result = hosts.on("gpu01", script);
       assertThat(result.err()).contains("the command was not started: /tmp/m/in was not added");

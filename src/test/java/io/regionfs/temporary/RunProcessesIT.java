@@ -34,7 +34,8 @@ class RunProcessesIT {
           ssh gpu02 cat /tmp/m/in/f
           ssh gpu03 "echo weights >/tmp/m/ck/f"
           until [ "$(ls /tmp/m/.regionfs*/ | grep -c copier$)" = 2 ]; do sleep 0.1; done'
-        cat saved/current/f""";
+        cat saved/current/f\
+        """;
     try (SshHosts hosts = new SshHosts(3)) {
       Shell.Result result = hosts.on("gpu01", COUNTING + script).succeeded();
       assertThat(result.out()).isEqualTo("sample\nweights\n");
@@ -63,7 +64,8 @@ class RunProcessesIT {
         cat >command <<'END'
         ssh gpu02 'head -c 2M /dev/zero >/tmp/m/ck/f; grep -ac example-secret /proc/$(cat /tmp/regionfs-up-*/node/lock)/environ; true'
         END
-        regionfs run /tmp/m --hosts gpu01,gpu02 --memory 32M --persist ck=s3://runs/7 -- sh -e command; kill $tunnel""";
+        regionfs run /tmp/m --hosts gpu01,gpu02 --memory 32M --persist ck=s3://runs/7 -- sh -e command; kill $tunnel\
+        """;
     String functions = S3Server.shellFunctions();
     try (SshHosts hosts = new SshHosts(2)) {
       Shell.Result result = hosts.on("gpu01", functions + script).succeeded();
@@ -79,7 +81,8 @@ class RunProcessesIT {
         """
         regionfs run /tmp/m --hosts gpu01,gpu02 --memory 32M --persist ck=saved -- sh -c 'echo kept >/tmp/m/ck/f; mv saved away'
         regionfs drain gpu01 >&2 && ls /tmp/regionfs-up-*-gpu01 | grep -c ^replica
-        cat /tmp/m/ck/f; regionfs down /tmp/m --hosts gpu01,gpu02 --discard >&2""";
+        cat /tmp/m/ck/f; regionfs down /tmp/m --hosts gpu01,gpu02 --discard >&2\
+        """;
     try (SshHosts hosts = new SshHosts(2)) {
       Shell.Result result = hosts.on("gpu01", script).succeeded();
       assertThat(result.out()).as(result.err()).isEqualTo("0\nkept\n");
@@ -97,7 +100,8 @@ class RunProcessesIT {
         ssh gpu01 'kill -KILL $(pgrep -f regionfs-holde[r]) $(cat /tmp/regionfs-up-*/node/lock)'
         ssh gpu02 'echo after >/tmp/m/after; sleep 6; cat /tmp/m/before /tmp/m/after'
         END
-        regionfs run /tmp/m --hosts gpu01,gpu02 --memory 32M --no-local-mount -- sh -e command""";
+        regionfs run /tmp/m --hosts gpu01,gpu02 --memory 32M --no-local-mount -- sh -e command\
+        """;
     try (SshHosts hosts = new SshHosts(2)) {
       Shell.Result result = hosts.on("login", script);
       assertThat(result.out()).as(result.err()).isEqualTo("before\nafter\n");
@@ -116,7 +120,8 @@ class RunProcessesIT {
         echo after >&3; mkdir /tmp/m/ck/d
         ssh gpu02 'flock -n /tmp/m/ck/f true || echo locked'
         END
-        regionfs run /tmp/m --hosts gpu01,gpu02 --memory 32M --persist ck=saved -- sh -e command && cat saved/current/f""";
+        regionfs run /tmp/m --hosts gpu01,gpu02 --memory 32M --persist ck=saved -- sh -e command && cat saved/current/f\
+        """;
     assumeThat(HostFeatures.ofThisProcess().has(HostFeature.RESEND)).as("Linux 6.9").isTrue();
     try (SshHosts hosts = new SshHosts(2)) {
       assertThat(hosts.on("gpu01", script).succeeded().out()).isEqualTo("locked\nbefore\nafter\n");

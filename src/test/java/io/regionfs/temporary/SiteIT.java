@@ -75,7 +75,8 @@ class SiteIT {
           regionfs cache add --keep-links env "$REGIONFS_MOUNT/env"
           srun "$REGIONFS_MOUNT/env/bin/python" -c 'cd $REGIONFS_MOUNT; echo $(id -un; cat env/relative) >$(hostname)'
           END
-          as guest sbatch ../job; as colleague sbatch ../job""");
+          as guest sbatch ../job; as colleague sbatch ../job\
+          """);
       awaitLogs(hosts, "loaded cuda", "guest", "colleague");
       for (String host : both) {
         on(hosts, host, "install -d -o guest /run/user/1234; rm -r /tmp/regionfs-*");
@@ -114,7 +115,8 @@ class SiteIT {
           trap 'echo saved >$REGIONFS_MOUNT/$(hostname); exit 0' TERM
           touch $(hostname); while :; do sleep 0.2; done
           END
-          as guest sbatch ../job""");
+          as guest sbatch ../job\
+          """);
       awaitLogs(hosts, "exit code ", "guest");
       String log = Files.readString(hosts.shared.resolve("guest/log"));
       assertThat(log).contains("is up on 2 hosts");
@@ -134,7 +136,8 @@ class SiteIT {
           "login",
           """
           as guest sbatch --mem=200M --output=log --wrap 'regionfs doctor | grep -A 1 ^fail
-            regionfs run /tmp/scratch touch ran; echo "exit code $?"'""");
+            regionfs run /tmp/scratch touch ran; echo "exit code $?"'\
+          """);
       awaitLogs(hosts, "exit code ", "guest");
       assertThat(hosts.shared.resolve("guest/log"))
           .content()
@@ -156,7 +159,8 @@ class SiteIT {
         END
         as guest regionfs mount other --memory 32M
         as guest env REGIONFS_WITHOUT=after-6.8 regionfs run /tmp/job -- sh -e ../job
-        as guest regionfs umount other""";
+        as guest regionfs umount other\
+        """;
     try (SshHosts hosts = new SshHosts(1)) {
       assertThat(on(hosts, "gpu01", script))
           .containsSubsequence(
@@ -183,7 +187,8 @@ class SiteIT {
         grep -h 'from beneath' state/regionfs.log
         regionfs umount mine --discard; ls -A mine | sed 's/^/missing: /'
         END
-        as guest bash -e ../job""";
+        as guest bash -e ../job\
+        """;
     try (SshHosts hosts = new SshHosts(1)) {
       assertThat(on(hosts, "gpu01", script)).contains("from beneath").doesNotContain("missing");
     }
@@ -197,18 +202,19 @@ class SiteIT {
               hosts,
               "gpu01",
               """
-          cat >job <<'END'
-          module() { :; }; export -f module; export SHELLOPTS
-          ulimit -Sn 777; umask 027; trap '' HUP PIPE USR1; exec 7</dev/null 200>lock
-          look='tr "\\0" "\\n" </proc/$$/environ | grep -av "^REGIONFS_[MHR]"; cat /proc/self/limits; ls /proc/self/fd
-            grep -E "^(Sig[BI]|Umask)" /proc/self/status'
-          odd=(env --block-signal=WINCH LC_ALL= a.b=$'\\xff\\n' PS1=prompt JAVA_TOOL_OPTIONS=-XX:+UseG1GC)
-          "${odd[@]}" bash -c "$look" >without
-          "${odd[@]}" regionfs run /tmp/r --hosts gpu01 --memory 32M bash -c "$look" >with
-          diff -a without with && grep -ac 777 with && [ ! -e /tmp/r ] || exit
-          regionfs run /tmp/r --hosts gpu01 ./missing; echo "exit code $?"
-          END
-          as guest bash ../job""");
+              cat >job <<'END'
+              module() { :; }; export -f module; export SHELLOPTS
+              ulimit -Sn 777; umask 027; trap '' HUP PIPE USR1; exec 7</dev/null 200>lock
+              look='tr "\\0" "\\n" </proc/$$/environ | grep -av "^REGIONFS_[MHR]"; cat /proc/self/limits; ls /proc/self/fd
+                grep -E "^(Sig[BI]|Umask)" /proc/self/status'
+              odd=(env --block-signal=WINCH LC_ALL= a.b=$'\\xff\\n' PS1=prompt JAVA_TOOL_OPTIONS=-XX:+UseG1GC)
+              "${odd[@]}" bash -c "$look" >without
+              "${odd[@]}" regionfs run /tmp/r --hosts gpu01 --memory 32M bash -c "$look" >with
+              diff -a without with && grep -ac 777 with && [ ! -e /tmp/r ] || exit
+              regionfs run /tmp/r --hosts gpu01 ./missing; echo "exit code $?"
+              END
+              as guest bash ../job\
+              """);
       assertThat(said).containsOnlyOnce("is up on").contains("command not found", "exit code 127");
     }
   }
@@ -221,7 +227,8 @@ class SiteIT {
           "gpu01",
           """
           as guest sh -ec 'mkdir /tmp/r; cd /tmp/r
-            regionfs run . --hosts gpu01 --memory 32M --stage-out ~/results sh -c "echo kept >file"'""");
+            regionfs run . --hosts gpu01 --memory 32M --stage-out ~/results sh -c "echo kept >file"'\
+          """);
       assertThat(hosts.shared.resolve("guest/results/file")).hasContent("kept");
     }
   }
@@ -235,18 +242,19 @@ class SiteIT {
               hosts,
               "gpu01",
               """
-          mount --bind /bin/bash "$(readlink -f /bin/sh)"
-          cat >job <<'END'
-          mkdir bin; printf '#!/bin/sh\\nexit 1\\n' >bin/tar; chmod +x bin/tar
-          mkdir lib; install "$(command -v fusermount)" /mnt/fusermount
-          LC_ALL=C sed s,/bin/fusermount,/mnt/fusermount, /usr/lib/*/libfuse.so.2 >lib/libfuse.so.2
-          set -euo pipefail; shopt -s failglob; ulimit -Sf 1000
-          export SHELLOPTS BASHOPTS TMOUT=1 PATH=/tmp/r/bin:$PWD/bin:$PATH LD_LIBRARY_PATH=/tmp/r/lib:$PWD/lib TMPDIR=/tmp/r
-          export JAVA_TOOL_OPTIONS=-XX:MaxPermSize=1g
-          regionfs run /tmp/r --hosts gpu01 --memory 32M --stage-out results bash -c '
-            sleep 2; regionfs status; kill -KILL $(cat /tmp/regionfs-up-*/node/lock); printf %q "$0" >/tmp/r/word' $'caf\\351'
-          END
-          as guest bash ../job""");
+              mount --bind /bin/bash "$(readlink -f /bin/sh)"
+              cat >job <<'END'
+              mkdir bin; printf '#!/bin/sh\\nexit 1\\n' >bin/tar; chmod +x bin/tar
+              mkdir lib; install "$(command -v fusermount)" /mnt/fusermount
+              LC_ALL=C sed s,/bin/fusermount,/mnt/fusermount, /usr/lib/*/libfuse.so.2 >lib/libfuse.so.2
+              set -euo pipefail; shopt -s failglob; ulimit -Sf 1000
+              export SHELLOPTS BASHOPTS TMOUT=1 PATH=/tmp/r/bin:$PWD/bin:$PATH LD_LIBRARY_PATH=/tmp/r/lib:$PWD/lib TMPDIR=/tmp/r
+              export JAVA_TOOL_OPTIONS=-XX:MaxPermSize=1g
+              regionfs run /tmp/r --hosts gpu01 --memory 32M --stage-out results bash -c '
+                sleep 2; regionfs status --verbose; kill -KILL $(cat /tmp/regionfs-up-*/node/lock); printf %q "$0" >/tmp/r/word' $'caf\\351'
+              END
+              as guest bash ../job\
+              """);
       assertThat(said).contains("All is well", "0 after a crash; the mount survives a crash");
       assertThat(hosts.shared.resolve("guest/results/word")).hasContent("$'caf\\351'");
       hosts.awaitNoTraces();
@@ -261,11 +269,12 @@ class SiteIT {
               hosts,
               "gpu01",
               """
-          mount -o remount,size=200M /tmp; run='as guest regionfs run /mnt/r --hosts gpu01 --memory 32M'
-          $run --stage-out results sh -c 'echo kept >/mnt/r/file; sync /mnt/r; cat /dev/zero >/tmp/full; sleep 3'
-          cat /dev/zero >>/tmp/full || :
-          as guest regionfs doctor | grep '^warn  state of run'
-          $run touch ran || $run --state-dir /mnt/state touch cured""");
+              mount -o remount,size=200M /tmp; run='as guest regionfs run /mnt/r --hosts gpu01 --memory 32M'
+              $run --stage-out results sh -c 'echo kept >/mnt/r/file; sync /mnt/r; cat /dev/zero >/tmp/full; sleep 3'
+              cat /dev/zero >>/tmp/full || :
+              as guest regionfs doctor | grep '^warn  state of run'
+              $run touch ran || $run --state-dir /mnt/state touch cured\
+              """);
       assertThat(said).containsPattern("gpu01: /tmp has .* give --state-dir");
       assertThat(hosts.shared.resolve("guest/results/file")).hasContent("kept");
       assertThat(hosts.shared.resolve("guest/ran")).doesNotExist();
@@ -281,10 +290,11 @@ class SiteIT {
               hosts,
               "gpu01",
               """
-          for as in 'as guest setpriv --no-new-privs' 'as guest prlimit --fsize=9000000' 'setpriv --reuid 4321 env HOME=/tmp'; do
-            $as regionfs run /tmp/r --hosts gpu01 touch /tmp/ran || $as regionfs doctor || :
-          done
-          as guest sh -c 'umask 177; regionfs run /tmp/r --hosts gpu01 touch /tmp/ran' || [ ! -e /tmp/ran ]""");
+              for as in 'as guest setpriv --no-new-privs' 'as guest prlimit --fsize=9000000' 'setpriv --reuid 4321 env HOME=/tmp'; do
+                $as regionfs run /tmp/r --hosts gpu01 touch /tmp/ran || $as regionfs doctor || :
+              done
+              as guest sh -c 'umask 177; regionfs run /tmp/r --hosts gpu01 touch /tmp/ran' || [ ! -e /tmp/ran ]\
+              """);
       for (String cause : List.of("no_new_privs", "files may have only", "has no name")) {
         assertThat(said).containsPattern("gpu01: .*" + cause).containsPattern("\nfail .*" + cause);
       }
@@ -300,19 +310,20 @@ class SiteIT {
               hosts,
               "gpu01",
               """
-          echo user_allow_other >fuse.conf; mount --bind fuse.conf /etc/fuse.conf
-          cat >container <<'END'
-          mount -t tmpfs none /run; mkdir /run/data; mount --bind /mnt/r/sub /run/data; mount -t tmpfs none /mnt
-          regionfs status; regionfs region /run/data/file; regionfs restart /run/data || echo refused
-          regionfs balance /run/data || :; mount -t tmpfs none /opt; regionfs cache add /opt /run/data/cache || :
-          END
-          as guest sh -ec 'regionfs up /mnt/r --hosts gpu01 --memory 32M -o allow_other; mkdir /mnt/r/sub; echo kept >/mnt/r/sub/file'
-          export -f as; unshare -mpf --mount-proc bash -c 'as guest unshare -rmn sh -e ../container'
-          as colleague getfattr -n system.regionfs.control.a:0:eA== /mnt/r || :
-          as guest env XDG_RUNTIME_DIR="$PWD/guest" regionfs restart /mnt/r
-          for directory in /tmp/regionfs-*; do if flock -n $directory true; then echo "unmarked $directory."; fi; done
-          rm -r /tmp/regionfs-*
-          as guest regionfs down /mnt/r --hosts gpu01 --stage-out results""");
+              echo user_allow_other >fuse.conf; mount --bind fuse.conf /etc/fuse.conf
+              cat >container <<'END'
+              mount -t tmpfs none /run; mkdir /run/data; mount --bind /mnt/r/sub /run/data; mount -t tmpfs none /mnt
+              regionfs status; regionfs region /run/data/file; regionfs restart /run/data || echo refused
+              regionfs balance /run/data || :; mount -t tmpfs none /opt; regionfs cache add /opt /run/data/cache || :
+              END
+              as guest sh -ec 'regionfs up /mnt/r --hosts gpu01 --memory 32M -o allow_other; mkdir /mnt/r/sub; echo kept >/mnt/r/sub/file'
+              export -f as; unshare -mpf --mount-proc bash -c 'as guest unshare -rmn sh -e ../container'
+              as colleague getfattr -n system.regionfs.control.a:0:eA== /mnt/r || :
+              as guest env XDG_RUNTIME_DIR="$PWD/guest" regionfs restart /mnt/r
+              for directory in /tmp/regionfs-*; do if flock -n $directory true; then echo "unmarked $directory."; fi; done
+              rm -r /tmp/regionfs-*
+              as guest regionfs down /mnt/r --hosts gpu01 --stage-out results\
+              """);
       assertThat(said)
           .contains("All is well", "outside of any container", "Operation not permitted")
           .contains("only a part of the filesystem", "/opt is another directory for the node")
@@ -330,9 +341,10 @@ class SiteIT {
               hosts,
               "gpu01",
               """
-          regionfs up /mnt/r --hosts gpu01 --memory 32M
-          unshare -m sh -ec 'mount -t tmpfs none /run; mount -t tmpfs none /tmp/regionfs-up-*-; regionfs status /mnt/r
-            ! setpriv --bounding-set -sys_admin --inh-caps -sys_admin regionfs status /mnt/r'""");
+              regionfs up /mnt/r --hosts gpu01 --memory 32M
+              unshare -m sh -ec 'mount -t tmpfs none /run; mount -t tmpfs none /tmp/regionfs-up-*-; regionfs status /mnt/r
+                ! setpriv --bounding-set -sys_admin --inh-caps -sys_admin regionfs status /mnt/r'\
+              """);
       assertThat(said)
           .containsOnlyOnce("All is well")
           .contains("is not in a RegionFS mount of this user");
@@ -347,10 +359,11 @@ class SiteIT {
               hosts,
               "login",
               """
-          mkdir bin; printf '#!/bin/sh\\nREGIONFS_JAVA_OPTS=$OF_HOST exec /bin/sh\\n' >bin/ssh; chmod +x bin/ssh
-          for option in -Xmx2m -Djffi.extract.dir=/proc; do
-            OF_HOST=$option PATH=$PWD/bin:$PATH as guest regionfs run /tmp/r --hosts gpu01 true || :
-          done""");
+              mkdir bin; printf '#!/bin/sh\\nREGIONFS_JAVA_OPTS=$OF_HOST exec /bin/sh\\n' >bin/ssh; chmod +x bin/ssh
+              for option in -Xmx2m -Djffi.extract.dir=/proc; do
+                OF_HOST=$option PATH=$PWD/bin:$PATH as guest regionfs run /tmp/r --hosts gpu01 true || :
+              done\
+              """);
       assertThat(said)
           .containsPattern("gpu01: .*heap")
           .contains("UnsatisfiedLinkError")
@@ -367,7 +380,8 @@ class SiteIT {
           """
           real=$(readlink -f "${REGIONFS_SLURM:-}/usr/sbin/slurmstepd"); [ -e "$real" ] || exit 0; cp "$real" slurmstepd
           printf '#!/bin/sh\\nexec unshare --mount --propagation slave %s "$@"\\n' "$PWD/slurmstepd" >step; chmod +x step
-          mount --bind step "$real"; mount --make-shared /mnt""");
+          mount --bind step "$real"; mount --make-shared /mnt\
+          """);
       hosts.startSlurm();
       on(
           hosts,
@@ -375,7 +389,8 @@ class SiteIT {
           """
           as guest sbatch --output=log --wrap 'regionfs doctor --json
             regionfs run /mnt/r --memory 32M srun touch ran
-            regionfs run /mnt/r --memory 32M --ssh --stage-out results srun touch /mnt/r/seen; echo "exit code $?"'""");
+            regionfs run /mnt/r --memory 32M --ssh --stage-out results srun touch /mnt/r/seen; echo "exit code $?"'\
+          """);
       awaitSuccess(hosts, "guest");
       assertThat(hosts.shared.resolve("guest/log"))
           .content()

@@ -191,7 +191,8 @@ class SlurmJobIT {
       String page =
           """
           bash -c 'regionfs top --http 127.0.0.1:7480 >page & until grep -q Ctrl-C page; do kill -0 $! || exit; sleep 0.2; done
-            exec 3<>/dev/tcp/127.0.0.1/7480; printf "GET /now.json$(grep -o "?token=[0-9a-f]*" page) HTTP/1.0\\r\\nHost: 127.0.0.1:7480\\r\\n\\r\\n" >&3; cat <&3; kill $!'""";
+            exec 3<>/dev/tcp/127.0.0.1/7480; printf "GET /now.json$(grep -o "?token=[0-9a-f]*" page) HTTP/1.0\\r\\nHost: 127.0.0.1:7480\\r\\n\\r\\n" >&3; cat <&3; kill $!'\
+          """;
       assertThat(job.run(page)).contains("\"name\":\"gpu02\"");
     }
   }
@@ -224,7 +225,8 @@ class SlurmJobIT {
           "exec regionfs",
           """
           [ -n "$SLURM_RESTART_COUNT" ] || { regionfs up "$mount"; echo waiting; sleep 600; }
-          exec regionfs""");
+          exec regionfs\
+          """);
       job.submit();
       job.awaitLog("is up on 2 hosts", "waiting\n");
       String killAgent = "guard=$(echo /tmp/regionfs-up-*/guard-*); kill -KILL ${guard##*-}";

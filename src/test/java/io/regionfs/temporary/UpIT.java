@@ -55,7 +55,8 @@ class UpIT {
           for data in now history; do
             exec 3<>/dev/tcp/127.0.0.1/7480; printf 'GET /%s.json%s HTTP/1.0\\r\\nHost: localhost\\r\\n\\r\\n' $data "$(grep -o '?token=[0-9a-f]*' page)" >&3
             head -n 1 <&3
-          done; kill $!""";
+          done; kill $!\
+          """;
       assertThat(hosts.on("login", "set -e\n" + ODD + watch).succeeded().out())
           .contains("All is well", "gpu04", "200 OK\r\nHTTP/1.1 200 OK");
       assertThat(hosts.on("gpu04", ODD + "cat \"$m/small/1\"").out()).isEqualTo("new\n");
@@ -84,7 +85,7 @@ class UpIT {
 
       assertThat(hosts.on("login", down + "--stage-out out").succeeded().err())
           .contains(
-              "copied 28 files",
+              "copied 29 files", // with the directory of the cache
               "on 4 hosts",
               "cache shows an origin, so only the files that programs");
       assertThat(hosts.traces()).isEmpty();
@@ -113,7 +114,8 @@ class UpIT {
               timeout 100 regionfs down /mnt/r --stage-out out &
               until [ -d out/many ] || ! kill -0 $!; do sleep 0.01; done
               ip link set gpu02 down
-              wait $!""");
+              wait $!\
+              """);
 
       assertThat(down.err())
           .contains("gpu02: it has not answered for 60 s", "have copied all files", "stays up");
@@ -137,7 +139,8 @@ class UpIT {
                   chown -R 1234:1234 job; chmod 555 job/out/read-only; chown 0 job/out/shared; chmod 777 job/out/shared
                   as_guest regionfs up /mnt/r --hosts gpu01 --memory 32M --stage-in job --stage-out job/out --stage-out-from out
                   echo edited >job/out/script
-                  as_guest sh -ec 'cd /mnt/r; touch scratch out/shared/new; chmod 770 out/shared; echo new >out/read-only/f'""")
+                  as_guest sh -ec 'cd /mnt/r; touch scratch out/shared/new; chmod 770 out/shared; echo new >out/read-only/f'\
+                  """)
           .succeeded();
 
       String ask = "echo n | script -qec 'regionfs down /mnt/s 2>&1 | cat' /dev/null";
@@ -158,11 +161,12 @@ class UpIT {
                   as_guest sh -c 'exec 3>/mnt/r/out/log; echo $$ >job/pid; exec sleep 600' >/dev/null 2>&1 &
                   until [ -s job/pid ]; do sleep 0.1; done
                   as_guest mkdir -m 0 /mnt/r/out/closed
-                  as_guest regionfs down /mnt/r; code=$?; kill "$(cat job/pid)"; as_guest rmdir /mnt/r/out/closed; exit $code""");
+                  as_guest regionfs down /mnt/r; code=$?; kill "$(cat job/pid)"; as_guest rmdir /mnt/r/out/closed; exit $code\
+                  """);
       assertThat(refused.exit()).isOne();
       assertThat(refused.err())
           .contains("is in use by process", "(sleep)", "still open for writing", "stays up")
-          .containsPattern("cannot list .*closed");
+          .containsPattern("cannot read .*closed");
       assertThat(hosts.shared.resolve("job/out/log")).as("what could be listed").exists();
 
       Shell.Result saved =
@@ -172,7 +176,8 @@ class UpIT {
                   + """
                   as_guest sh -c 'cd /mnt/r/out; i=0; while mkdir late$i; do echo late$i; i=$((i + 1)); sleep 0.01; done' >made 2>refusal &
                   until [ -s made ]; do sleep 0.1; done
-                  as_guest regionfs down /mnt/r && wait && cd job/out && ls -d $(cat ../../made)""");
+                  as_guest regionfs down /mnt/r && wait && cd job/out && ls -d $(cat ../../made)\
+                  """);
       assertThat(saved.succeeded().err()).contains("files outside of out are not staged out");
       assertThat(hosts.shared.resolve("job/out/script")).hasContent("edited");
       assertThat(hosts.shared.resolve("job/out/read-only/f")).hasContent("new");
@@ -246,7 +251,8 @@ class UpIT {
               ssh gpu01 sh <look && ssh gpu02 sh <look && touch ready && tail -f /dev/null' \\
             >log 2>&1 &
           while [ ! -e ready ] && kill -0 $!; do sleep 0.1; done
-          kill -KILL $!; cat log"""
+          kill -KILL $!; cat log\
+          """
               .formatted(Shell.jar());
       assertThat(hosts.on("login", run).out())
           .contains(
@@ -268,7 +274,8 @@ class UpIT {
           trap 'sleep 1; cat /mnt/r/file >seen; exit' TERM
           echo kept >/mnt/r/file; kill -KILL $PPID; while sleep 0.1 || :; do :; done
           END
-          regionfs run /mnt/r --hosts gpu01 --memory 32M -- sh -c 'sleep 1; exec sh command' >log 2>&1""";
+          regionfs run /mnt/r --hosts gpu01 --memory 32M -- sh -c 'sleep 1; exec sh command' >log 2>&1\
+          """;
       hosts.on("gpu01", run);
       hosts.awaitNoTraces();
       assertThat(hosts.shared.resolve("seen")).hasContent("kept");
@@ -286,7 +293,8 @@ class UpIT {
           until [ -e ready ]; do sleep 0.1; done
           trap 'exit 5' USR2; kill -USR2 $PPID; while sleep 0.1; do :; done
           END
-          regionfs run /mnt/r --hosts gpu01 --memory 32M --stage-out out sh command --memory 1 @command""";
+          regionfs run /mnt/r --hosts gpu01 --memory 32M --stage-out out sh command --memory 1 @command\
+          """;
       Shell.Result result = hosts.on("login", run);
       assertThat(result.exit()).as(result.err()).isEqualTo(5);
       assertThat(result.err()).contains("is up on 1 host:", "has left running");
@@ -309,7 +317,8 @@ class UpIT {
           press() { until [ -e $1 ] || [ -e ended ]; do sleep 0.1; done; printf '\\003'; }
           run='exec env --default-signal=INT' # tests in a background job inherit it as ignored
           run+=' regionfs run /mnt/r --hosts gpu01 --memory 32M --grace 1h --stage-out out bash command'
-          { press ready; press saved; } | { script -qec "$run" /dev/null; echo "exit code $?"; touch ended; }""";
+          { press ready; press saved; } | { script -qec "$run" /dev/null; echo "exit code $?"; touch ended; }\
+          """;
       assertThat(hosts.on("login", interrupt).out()).contains("exit code 143");
       assertThat(hosts.shared.resolve("out/checkpoint")).hasContent("saved");
       assertThat(hosts.traces()).isEmpty();
@@ -327,7 +336,8 @@ class UpIT {
           $bench & until runs; do sleep 0.2; done
           kill $!; while runs; do sleep 0.2; done
           { until runs; do sleep 0.2; done; printf '\\003'; } | script -qec "$bench" /dev/null
-          echo "exit code $?"; ssh gpu02 ls /mnt/r; regionfs down /mnt/r""";
+          echo "exit code $?"; ssh gpu02 ls /mnt/r; regionfs down /mnt/r\
+          """;
       assertThat(hosts.on("login", interrupt).succeeded().out())
           .contains("exit code 130")
           .doesNotContain("regionfs-bench-");
@@ -345,7 +355,8 @@ class UpIT {
           while ssh gpu02 'ls -d /tmp/regionfs-up-*' >/dev/null 2>&1; do sleep 0.5; done
           ssh gpu02 'echo late >/mnt/r/stray'
           END
-          regionfs run /mnt/r --hosts gpu01,gpu02 --memory 32M --stage-out out -- sh command""";
+          regionfs run /mnt/r --hosts gpu01,gpu02 --memory 32M --stage-out out -- sh command\
+          """;
       Shell.Result result = hosts.on("login", run);
       assertThat(result.err())
           .contains("gpu02 leaves", "gpu02: files such as /mnt/r/stray")
@@ -385,7 +396,8 @@ class UpIT {
                   """
                   job=$(sbatch --parsable --nodes=2 --gpus=4 --output=log job)
                   while [ ! -e ready ] && [ -n "$(squeue --noheader)" ]; do sleep 0.2; done
-                  ssh gpu02 grep -c /mnt/r /proc/mounts; scancel "$job"; cat log""")
+                  ssh gpu02 grep -c /mnt/r /proc/mounts; scancel "$job"; cat log\
+                  """)
               .out();
       assertThat(log).startsWith("1\n").contains("exit code 7\n", "\n/mnt/r is up on 2 hosts");
       assertThat(hosts.shared.resolve("out/gpu02")).hasContent("C");

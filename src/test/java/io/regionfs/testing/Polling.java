@@ -31,12 +31,11 @@ public final class Polling {
   }
 
   public static void await(String what, Callable<Boolean> condition) {
-    awaitPassed(
-        () -> {
-          if (!condition.call()) {
-            throw new AssertionError("not so: " + what);
-          }
-        });
+    awaitPassed(() -> {
+      if (!condition.call()) {
+        throw new AssertionError("not so: " + what);
+      }
+    });
   }
 
   public static void awaitPassed(Assertions assertions) {

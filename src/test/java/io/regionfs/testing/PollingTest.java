@@ -18,10 +18,8 @@ class PollingTest {
 
   @Test
   void anAnswerThatStaysWrongIsShown() {
-    assertThatThrownBy(
-            () ->
-                Polling.awaitPassed(
-                    Duration.ZERO, () -> assertThat("used").isEqualTo("it is free")))
+    assertThatThrownBy(() ->
+            Polling.awaitPassed(Duration.ZERO, () -> assertThat("used").isEqualTo("it is free")))
         .isExactlyInstanceOf(AssertionError.class)
         .hasMessageContaining("it is free");
   }

@@ -25,13 +25,12 @@ class EventLoopTest {
 
   @Test
   void anEventEndsBeforeItsOutputsAndTheEventsThatItAdds() {
-    loop.execute(
-        () -> {
-          loop.execute(() -> seen.add("next"));
-          loop.afterEvent(() -> seen.add("output"));
-          loop.run(() -> seen.add("part"));
-          seen.add("end");
-        });
+    loop.execute(() -> {
+      loop.execute(() -> seen.add("next"));
+      loop.afterEvent(() -> seen.add("output"));
+      loop.run(() -> seen.add("part"));
+      seen.add("end");
+    });
     assertThat(seen).containsExactly("part", "end", "output", "next");
   }
 
@@ -39,13 +38,11 @@ class EventLoopTest {
   void aBusyLoopTakesEventsWithoutWaitingAndACallFollowsThem() throws Exception {
     CompletableFuture<Void> begun = new CompletableFuture<>();
     CompletableFuture<Void> mayEnd = new CompletableFuture<>();
-    environment.execute(
-        () ->
-            loop.execute(
-                () -> {
-                  begun.complete(null);
-                  mayEnd.join();
-                }));
+    environment.execute(() ->
+        loop.execute(() -> {
+          begun.complete(null);
+          mayEnd.join();
+        }));
     begun.get();
     loop.execute(() -> seen.add("event"));
     CompletableFuture<Void> call =
@@ -59,9 +56,8 @@ class EventLoopTest {
   @Test
   void anotherThreadCanRunAnEventDuringAnOutput() {
     Runnable other = () -> loop.run(() -> seen.add("other"));
-    loop.execute(
-        () ->
-            loop.afterEvent(() -> CompletableFuture.runAsync(other, environment::execute).join()));
+    loop.execute(() ->
+        loop.afterEvent(() -> CompletableFuture.runAsync(other, environment::execute).join()));
     assertThat(seen).containsExactly("other");
   }
 

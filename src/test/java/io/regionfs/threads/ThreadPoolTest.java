@@ -99,11 +99,10 @@ class ThreadPoolTest {
   @Test
   void aTaskLeavesNeitherItsFailureNorItsInterruptToTheNext() throws Exception {
     occupy(SPARE - 1);
-    pool.execute(
-        () -> {
-          Thread.currentThread().interrupt();
-          throw new IllegalStateException("expected by the test");
-        });
+    pool.execute(() -> {
+      Thread.currentThread().interrupt();
+      throw new IllegalStateException("expected by the test");
+    });
     assertThat(CompletableFuture.supplyAsync(Thread::interrupted, pool).get()).isFalse();
   }
 

@@ -19,10 +19,9 @@ class WorkersTest {
   @Test
   void tasksRunInTheirOrderUnderItsNameAlsoAfterAFailure() throws Exception {
     one.execute(() -> seen.add(Thread.currentThread().getName()));
-    one.execute(
-        () -> {
-          throw new IllegalStateException("as the test wants");
-        });
+    one.execute(() -> {
+      throw new IllegalStateException("as the test wants");
+    });
     CompletableFuture.runAsync(() -> seen.add("last"), one).get();
     assertThat(seen).containsExactly("one", "last");
   }
@@ -84,15 +83,14 @@ class WorkersTest {
   @Test
   void closingInterruptsWhatRunsAndDropsTheRest() throws Exception {
     CompletableFuture<Void> begun = new CompletableFuture<>();
-    one.execute(
-        () -> {
-          begun.complete(null);
-          try {
-            environment.await(new CompletableFuture<>());
-          } catch (InterruptedException e) {
-            seen.add("interrupted");
-          }
-        });
+    one.execute(() -> {
+      begun.complete(null);
+      try {
+        environment.await(new CompletableFuture<>());
+      } catch (InterruptedException e) {
+        seen.add("interrupted");
+      }
+    });
     one.execute(() -> seen.add("waiting"));
     begun.get();
     assertThat(one.ended()).isNotDone();

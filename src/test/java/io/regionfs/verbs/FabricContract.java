@@ -786,15 +786,14 @@ public abstract class FabricContract {
       Connection connection = connect();
       CountDownLatch running = new CountDownLatch(16);
       Thread closer =
-          new Thread(
-              () -> {
-                try {
-                  running.await();
-                } catch (InterruptedException e) {
-                  throw new AssertionError(e);
-                }
-                connection.close();
-              });
+          new Thread(() -> {
+            try {
+              running.await();
+            } catch (InterruptedException e) {
+              throw new AssertionError(e);
+            }
+            connection.close();
+          });
       closer.start();
       inThreads(
           16,
@@ -821,15 +820,14 @@ public abstract class FabricContract {
     Connection connection = connect();
     CountDownLatch running = new CountDownLatch(4);
     Thread closer =
-        new Thread(
-            () -> {
-              try {
-                running.await();
-              } catch (InterruptedException e) {
-                throw new AssertionError(e);
-              }
-              connection.close();
-            });
+        new Thread(() -> {
+          try {
+            running.await();
+          } catch (InterruptedException e) {
+            throw new AssertionError(e);
+          }
+          connection.close();
+        });
     closer.start();
     inThreads(
         4,
@@ -864,11 +862,10 @@ public abstract class FabricContract {
       for (int i = 0; i < threads; i++) {
         int thread = i;
         results.add(
-            executor.submit(
-                () -> {
-                  work.run(thread);
-                  return null;
-                }));
+            executor.submit(() -> {
+              work.run(thread);
+              return null;
+            }));
       }
       for (Future<?> result : results) {
         result.get(120, TimeUnit.SECONDS);

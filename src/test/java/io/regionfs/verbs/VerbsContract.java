@@ -522,10 +522,9 @@ public abstract class VerbsContract {
     IbvSge piece = VerbsPeer.piece(local, 0, 8);
     assertThatThrownBy(() -> pair.client.receive(99, piece, piece, piece, piece, piece))
         .isInstanceOf(IOException.class);
-    assertThatThrownBy(
-            () ->
-                pair.client.post(
-                    VerbsPeer.request(1, IbvSendWR.IBV_WR_SEND, piece, piece, piece, piece, piece)))
+    assertThatThrownBy(() ->
+            pair.client.post(
+                VerbsPeer.request(1, IbvSendWR.IBV_WR_SEND, piece, piece, piece, piece, piece)))
         .hasMessageContaining("segments");
     IbvSendWR inline = VerbsPeer.request(1, IbvSendWR.IBV_WR_SEND, VerbsPeer.piece(local, 0, 65));
     inline.setSend_flags(IbvSendWR.IBV_SEND_INLINE);
@@ -657,24 +656,23 @@ public abstract class VerbsContract {
    */
   private CompletableFuture<Void> move(
       VerbsPeer peer, IbvMr local, IbvMr remote, int offset, int bytes) {
-    return CompletableFuture.runAsync(
-        () -> {
-          try {
-            for (int round = 0; round < 30; round++) {
-              IbvSendWR[] list = new IbvSendWR[16];
-              for (int i = 0; i < list.length; i++) {
-                list[i] =
-                    i % 2 == 0
-                        ? write(i, local, remote, offset, bytes)
-                        : read(i, local, remote, offset, bytes);
-              }
-              peer.post(list);
-              expectAll(peer, list.length);
-            }
-          } catch (IOException e) {
-            throw new UncheckedIOException(e);
+    return CompletableFuture.runAsync(() -> {
+      try {
+        for (int round = 0; round < 30; round++) {
+          IbvSendWR[] list = new IbvSendWR[16];
+          for (int i = 0; i < list.length; i++) {
+            list[i] =
+                i % 2 == 0
+                    ? write(i, local, remote, offset, bytes)
+                    : read(i, local, remote, offset, bytes);
           }
-        });
+          peer.post(list);
+          expectAll(peer, list.length);
+        }
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
+    });
   }
 
   /** WRITE and SEND with immediate. */

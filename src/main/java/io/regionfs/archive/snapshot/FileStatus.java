@@ -68,7 +68,7 @@ public record FileStatus(String name, FileStat stat, String version, boolean isW
   public boolean isLost(int root) {
     try (SavedFile file = SavedFile.open(root, name)) {
       if (file.stat().isFile()) {
-        var unused = file.read(0, 1);
+        var _ = file.read(0, 1);
       } else if (file.stat().isDirectory()) {
         new NameFinder(root, Exclusions.NONE, new Progress()).findNew(name, any -> true, any -> {});
       }

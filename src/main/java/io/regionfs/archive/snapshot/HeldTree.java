@@ -197,9 +197,8 @@ final class HeldTree implements AutoCloseable {
         file ->
             FileStatus.of(root, file.name())
                 .map(FileStatus::stat)
-                .filter(
-                    now ->
-                        file.name().equals(failed) || !now.changed().equals(file.stat().changed()))
+                .filter(now ->
+                    file.name().equals(failed) || !now.changed().equals(file.stat().changed()))
                 .ifPresent(now -> policy.onChanged(file, now)));
   }
 

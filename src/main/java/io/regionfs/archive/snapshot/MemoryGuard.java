@@ -73,10 +73,9 @@ public final class MemoryGuard implements AutoCloseable {
     try {
       return MountAttributes.freeBytes(root) >= (long) (checkpoints * bytes)
           && MountAttributes.hosts(root).stream()
-              .allMatch(
-                  host ->
-                      host.freeBytes()
-                          >= (long) (checkpoints * bytesByHome.getOrDefault(host.name(), 0L)));
+              .allMatch(host ->
+                  host.freeBytes()
+                      >= (long) (checkpoints * bytesByHome.getOrDefault(host.name(), 0L)));
     } catch (SystemCallException e) {
       return false; // in doubt, the job comes first
     }

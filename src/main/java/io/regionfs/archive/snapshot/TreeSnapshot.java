@@ -172,11 +172,10 @@ public final class TreeSnapshot implements AutoCloseable {
     }
     restless
         .names()
-        .forEach(
-            name ->
-                progress.warning(
-                    name,
-                    "its names change without a pause, so its small files are not saved at one moment"));
+        .forEach(name ->
+            progress.warning(
+                name,
+                "its names change without a pause, so its small files are not saved at one moment"));
   }
 
   /**

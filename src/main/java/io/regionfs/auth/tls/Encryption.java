@@ -146,6 +146,7 @@ public final class Encryption {
         .sslProvider(SslProvider.OPENSSL_REFCNT)
         .protocols(PROTOCOL)
         .trustManager(trust)
+        .endpointIdentificationAlgorithm(null) // a certificate proves the secret, and names no host
         .build();
   }
 }

@@ -94,7 +94,7 @@ public final class CachedCopies implements SpareRegions.Borrower, CachedCopy.Own
 
     @Override
     public void shrink() {
-      boolean unused = reclaim();
+      var _ = reclaim();
       freeBuffersIfNoRoom();
     }
   }
@@ -335,7 +335,7 @@ public final class CachedCopies implements SpareRegions.Borrower, CachedCopy.Own
       budget.measureUncounted();
       countHeld();
       share.watch();
-      boolean unused = reclaim();
+      var _ = reclaim();
     } catch (IOException | RuntimeException e) {
       LOG.warn("Cached copies are not trimmed now", e);
     }
@@ -394,7 +394,7 @@ public final class CachedCopies implements SpareRegions.Borrower, CachedCopy.Own
     try {
       task.run();
       copy.setLastCopy(false);
-      boolean unused = evict(copy);
+      var _ = evict(copy);
     } finally {
       budget.addReplaced(-held, links);
     }

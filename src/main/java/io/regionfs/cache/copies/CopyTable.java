@@ -204,7 +204,7 @@ final class CopyTable {
     synchronized (this) {
       CachedPiece piece = copy.piece(index);
       if (alone && piece != null) {
-        long unused = evict(List.of(piece), null, freeing);
+        var _ = evict(List.of(piece), null, freeing);
       } else if (!alone && copy.presentBytes() == 0 && remove(copy)) {
         freeing.add(() -> free(copy));
       }

@@ -125,7 +125,7 @@ public final class DiskCache implements AutoCloseable {
       }
       return outcome;
     } finally {
-      var unused = reading.whenComplete((done, failure) -> buffer.close());
+      var _ = reading.whenComplete((done, failure) -> buffer.close());
     }
   }
 
@@ -209,7 +209,7 @@ public final class DiskCache implements AutoCloseable {
       waiting = queued.get(key);
     }
     if (waiting != null) {
-      boolean unused = environment.await(waiting.left, Duration.ofNanos(HUNG_NANOS));
+      var _ = environment.await(waiting.left, Duration.ofNanos(HUNG_NANOS));
     }
   }
 
@@ -291,7 +291,7 @@ public final class DiskCache implements AutoCloseable {
   /** Waits a little for the queued pieces, which the next job wants. */
   @Override
   public void close() {
-    boolean unused = environment.awaitUninterruptibly(written(), CLOSING.toNanos());
+    var _ = environment.awaitUninterruptibly(written(), CLOSING.toNanos());
     readers.close();
     writers.close();
   }

@@ -88,7 +88,7 @@ public final class DiskDirectory implements AutoCloseable {
     DiskDirectory found = openIfThere(named);
     if (found == null) {
       makeShared(named);
-      boolean unused = makeIfAbsent(below(named));
+      var _ = makeIfAbsent(below(named));
       found = openIfThere(named);
     }
     if (found == null) {
@@ -188,7 +188,7 @@ public final class DiskDirectory implements AutoCloseable {
       FilesAt.makeDirectory(descriptor, subdirectory, 0700);
     }
     int file = FilesAt.open(descriptor, piece, LibC.O_WRONLY | LibC.O_CREAT | LibC.O_EXCL, 0600);
-    int unused = LibC.INSTANCE.ftruncate(file, bytes); // the write reports a failure
+    var _ = LibC.INSTANCE.ftruncate(file, bytes); // the write reports a failure
     LibC.INSTANCE.close(file);
   }
 

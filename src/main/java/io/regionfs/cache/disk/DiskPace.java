@@ -115,7 +115,7 @@ final class DiskPace {
   synchronized void onOverdue(CompletableFuture<?> reading, long startNanos) {
     troubles.on(Kind.SLOW, "");
     overdue++;
-    var unused = reading.whenComplete((done, failure) -> onLateAnswer(startNanos));
+    var _ = reading.whenComplete((done, failure) -> onLateAnswer(startNanos));
   }
 
   private synchronized void onLateAnswer(long startNanos) {

@@ -185,7 +185,7 @@ final class DiskRoom {
                 new Limit(cause, Unit.INODES, usage.of(Unit.INODES) * 7 / 8));
         hidden = new Hidden(limits, environment.timeOfDay().plus(HIDDEN_LIMIT));
       }
-      var unused = shrink(usage, limits);
+      var _ = shrink(usage, limits);
     }
   }
 

@@ -91,10 +91,9 @@ final class DiskTroubles {
   synchronized String text() {
     lasts.values().removeIf(this::isOld);
     return lasts.entrySet().stream()
-        .map(
-            last ->
-                "the disk cache %s %s, so more is read from the origin: %s"
-                    .formatted(directory, last.getValue().text, last.getKey().cure))
+        .map(last ->
+            "the disk cache %s %s, so more is read from the origin: %s"
+                .formatted(directory, last.getValue().text, last.getKey().cure))
         .collect(Collectors.joining("; "));
   }
 }

@@ -66,7 +66,7 @@ public final class PieceFiles implements PieceStore {
         return Found.NOTHING;
       }
       try {
-        boolean unused = bypassPageCache(file);
+        var _ = bypassPageCache(file);
         Found found = read(file, key, range);
         Instant due = environment.timeOfDay().minus(USE_PRECISION);
         if (found == Found.PIECE && FilesAt.stat(file, "").modified().isBefore(due)) {
@@ -170,7 +170,7 @@ public final class PieceFiles implements PieceStore {
       done += checked(LibC.INSTANCE.pwrite(file, piece.header + done, piece.bytes() - done, done));
     }
     if (!direct) { // only clean pages can be dropped
-      long unused = checked(LibC.INSTANCE.syscall(Syscalls.FDATASYNC, file, 0, 0, 0, 0, 0));
+      var _ = checked(LibC.INSTANCE.syscall(Syscalls.FDATASYNC, file, 0, 0, 0, 0, 0));
     }
     noteUse(file);
   }
@@ -183,7 +183,7 @@ public final class PieceFiles implements PieceStore {
       Memory.putLong(at, now.getEpochSecond());
       Memory.putLong(at + Long.BYTES, now.getNano());
     }
-    int unused = LibC.INSTANCE.futimens(file, times);
+    var _ = LibC.INSTANCE.futimens(file, times);
     Memory.free(times);
   }
 
@@ -193,7 +193,7 @@ public final class PieceFiles implements PieceStore {
 
   /** Some filesystems refuse O_DIRECT, and some ignore it. */
   private static void close(int file) {
-    int unused = LibC.INSTANCE.posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
+    var _ = LibC.INSTANCE.posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
     LibC.INSTANCE.close(file);
   }
 

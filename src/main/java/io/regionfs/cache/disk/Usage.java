@@ -47,7 +47,7 @@ final class Usage implements AutoCloseable {
       FilesAt.checked(LibC.INSTANCE.flock(file, LOCK_EX));
       if (!usage.load()) {
         for (int number = 0; number < SUBDIRECTORIES; number++) {
-          var unused = usage.list(number);
+          var _ = usage.list(number);
         }
       }
       return usage;

@@ -96,7 +96,7 @@ final class BenchWorker {
     long size = (long) contents.pages() * PAGE;
     try (FileChannel file = open(READ)) {
       for (long offset = 0; offset < size; offset += BLOCK) {
-        long unused = contents.read(file, offset, BLOCK);
+        var _ = contents.read(file, offset, BLOCK);
       }
     }
     return size;

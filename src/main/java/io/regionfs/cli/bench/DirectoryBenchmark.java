@@ -158,11 +158,10 @@ final class DirectoryBenchmark implements AutoCloseable {
     List<Future<long[]>> running = new ArrayList<>();
     for (BenchWorker worker : workers) {
       running.add(
-          threads.submit(
-              () -> {
-                start.await();
-                return worker.run(step);
-              }));
+          threads.submit(() -> {
+            start.await();
+            return worker.run(step);
+          }));
     }
     double perSecond = 0;
     List<long[]> all = new ArrayList<>();
@@ -187,7 +186,7 @@ final class DirectoryBenchmark implements AutoCloseable {
   private synchronized void removeAll() {
     threads.shutdownNow();
     try {
-      boolean unused = threads.awaitTermination(STOP_PATIENCE.toNanos(), TimeUnit.NANOSECONDS);
+      var _ = threads.awaitTermination(STOP_PATIENCE.toNanos(), TimeUnit.NANOSECONDS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

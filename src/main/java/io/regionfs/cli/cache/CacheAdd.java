@@ -58,16 +58,15 @@ record CacheAdd(
     boolean keeps =
         keepLinks || !CacheDirectory.admitsOtherUsers(MountedPath.ofDirectory(inMount).path());
     CacheDirectory cache =
-        begin(
-            inode ->
-                new CacheMessages.Add(
-                    inode,
-                    origin.toString(),
-                    user,
-                    share ? true : null,
-                    null,
-                    keeps ? true : null,
-                    originInode));
+        begin(inode ->
+            new CacheMessages.Add(
+                inode,
+                origin.toString(),
+                user,
+                share ? true : null,
+                null,
+                keeps ? true : null,
+                originInode));
     CacheRefresh refresh = new CacheRefresh(importer, cache.top());
     CacheMessages.Import done = refresh.await();
     String cure = done.commonParent() == null ? "" : ": " + cure(origin, done.commonParent());
@@ -108,10 +107,8 @@ record CacheAdd(
     AccessKeys keys = access.keys().current();
     var bucket = new CacheMessages.BucketAccess(access.endpoint(), keys, access.anyRegion());
     CacheDirectory cache =
-        begin(
-            inode ->
-                new CacheMessages.Add(
-                    inode, address.toString(), null, share ? true : null, bucket));
+        begin(inode ->
+            new CacheMessages.Add(inode, address.toString(), null, share ? true : null, bucket));
     if (!keys.equals(AccessKeys.NONE)) {
       CacheLogin login = new CacheLogin(options.profile(), !keys.signs());
       if (importer.ownsCluster()) {
@@ -144,7 +141,7 @@ record CacheAdd(
   }
 
   private CommandException undo(CacheDirectory cache, String why) throws IOException {
-    boolean unused = cache.remove(importer.err());
+    var _ = cache.remove(importer.err());
     return new CommandException(TerminalText.escape(directory + " was not added: " + why));
   }
 

@@ -204,7 +204,7 @@ public final class CacheCommand implements Runnable {
       },
       footer = {"%nExample:", "  regionfs cache list --json /mnt/regions"})
   int list(@Mixin MountQuestion question) {
-    var unused =
+    var _ =
         question.ask(ControlCommand.CACHE_LIST, new ControlCommand.Empty(), CacheCommand::print);
     return ExitCodes.DONE;
   }

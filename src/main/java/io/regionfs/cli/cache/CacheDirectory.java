@@ -30,14 +30,14 @@ record CacheDirectory(MountedPath top, boolean disposable) {
       throws IOException {
     boolean made = !Files.exists(directory);
     if (made) {
-      var unused = MountedPath.ofDirectory(directory.toAbsolutePath().getParent());
+      var _ = MountedPath.ofDirectory(directory.toAbsolutePath().getParent());
       // The mode of the directory limits that of the cache, which the umask is not meant to do.
       Files.setPosixFilePermissions(
           Files.createDirectory(directory), PosixFilePermissions.fromString("rwxr-xr-x"));
     }
     MountedPath top = MountedPath.ofDirectory(directory);
     try {
-      var unused = top.node().control().ask(ControlCommand.CACHE_ADD, request.apply(top.inode()));
+      var _ = top.node().control().ask(ControlCommand.CACHE_ADD, request.apply(top.inode()));
     } catch (CommandException e) {
       if (made) {
         Files.delete(directory);
@@ -61,7 +61,7 @@ record CacheDirectory(MountedPath top, boolean disposable) {
     if (writable || immutable || !excluded.isEmpty()) {
       var options =
           new CacheMessages.Options(top.inode(), excluded, writable, immutable ? true : null);
-      var unused = top.node().control().ask(ControlCommand.CACHE_OPTIONS, options);
+      var _ = top.node().control().ask(ControlCommand.CACHE_OPTIONS, options);
     }
   }
 

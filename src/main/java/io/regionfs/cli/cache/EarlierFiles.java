@@ -135,7 +135,7 @@ record EarlierFiles(String directory, String waiting, PrintWriter err) {
               "the earlier file %s hides a newer one of the origin"
                   .formatted(NativeText.shown(place))));
     }
-    boolean unused = Caches.removeOfOrigin(FilesAt.AT_FDCWD, place); // else the move fails
+    var _ = Caches.removeOfOrigin(FilesAt.AT_FDCWD, place); // else the move fails
     move(earlier, place);
   }
 

@@ -22,7 +22,7 @@ final class ExcludeOption {
    */
   List<String> patterns(CommandLine command) {
     try {
-      var unused = new Exclusions(patterns);
+      var _ = new Exclusions(patterns);
       return List.copyOf(patterns);
     } catch (IllegalArgumentException e) {
       throw new ParameterException(command, String.valueOf(e.getMessage()), e);

@@ -122,7 +122,7 @@ public final class JobCacheOptions {
 
   private static String origin(String text, String mountPoint) throws IOException {
     if (BucketAddress.isOne(text)) {
-      var unused = BucketAddress.parse(text);
+      var _ = BucketAddress.parse(text);
       return text;
     }
     if (text.matches("\\w+://.*")) {
@@ -130,7 +130,7 @@ public final class JobCacheOptions {
           "an origin is a directory or s3://BUCKET/PREFIX: name the server with --endpoint-url");
     }
     Path given = UserInput.path(text);
-    var unused = Staging.directory("--cache", given, mountPoint);
+    var _ = Staging.directory("--cache", given, mountPoint);
     Path real = given.toRealPath();
     if (!Files.isDirectory(real)) {
       throw new IllegalArgumentException("the origin of --cache is not a directory: " + text);
@@ -150,7 +150,7 @@ public final class JobCacheOptions {
       Files.createDirectories(parent);
     }
     CacheAdd add = new CacheAdd(importer, directory, share, excluded, writable, immutable);
-    int unused =
+    var _ =
         BucketAddress.isOne(origin)
             ? add.ofBucket(BucketAddress.parse(origin), buckets)
             : add.ofDirectory(Path.of(origin), userNumber(), keepLinks);

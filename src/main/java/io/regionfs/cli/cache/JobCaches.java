@@ -57,17 +57,15 @@ public final class JobCaches implements AutoCloseable {
     Importer importer =
         new Importer(
             command.commandLine().getErr(), (done, line) -> Reporters.of(command).say(line), true);
-    origins.forEach(
-        (directory, origin) -> {
-          FutureTask<Boolean> task =
-              new FutureTask<>(
-                  () -> {
-                    options.add(importer, directory, origin, buckets);
-                    return true;
-                  });
-          imports.add(task);
-          DaemonThreads.start(task, "cache-import");
-        });
+    origins.forEach((directory, origin) -> {
+      FutureTask<Boolean> task =
+          new FutureTask<>(() -> {
+            options.add(importer, directory, origin, buckets);
+            return true;
+          });
+      imports.add(task);
+      DaemonThreads.start(task, "cache-import");
+    });
   }
 
   /**

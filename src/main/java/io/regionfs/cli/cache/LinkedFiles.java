@@ -36,10 +36,9 @@ final class LinkedFiles {
     if (complaint.isEmpty() && !Files.isDirectory(link)) {
       complaint =
           link
-              + file.map(
-                      real ->
-                          " leads to a file that is not sealed: run "
-                              + Program.command("seal", Objects.requireNonNull(real.getParent())))
+              + file.map(real ->
+                      " leads to a file that is not sealed: run "
+                          + Program.command("seal", Objects.requireNonNull(real.getParent())))
                   .orElse(
                       " leads to no file of this mount: copy the files themselves, with 'cp -rL'");
     }

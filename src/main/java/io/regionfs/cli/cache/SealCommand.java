@@ -154,11 +154,9 @@ public final class SealCommand implements Callable<Integer> {
   }
 
   private void print(PrintWriter out) {
-    caches.forEach(
-        top ->
-            out.println(
-                TerminalText.escape(
-                    top + " is a cache: the files of its origin are sealed already")));
+    caches.forEach(top ->
+        out.println(
+            TerminalText.escape(top + " is a cache: the files of its origin are sealed already")));
     out.println(Counts.files(sealed) + " sealed");
     if (pending > 0) {
       out.println(Counts.files(pending) + " still being written, and sealed at the last close");
@@ -196,7 +194,7 @@ public final class SealCommand implements Callable<Integer> {
         seal(file, false);
         line.show(() -> Counts.files(sealed) + " sealed");
       } else if (attributes.isSymbolicLink() && sealed + pending == 0) {
-        var unused = links.sealedTarget(file);
+        var _ = links.sealedTarget(file);
       }
       return FileVisitResult.CONTINUE;
     }
@@ -233,7 +231,7 @@ public final class SealCommand implements Callable<Integer> {
           pending++;
         }
       } catch (IOException e) {
-        var unused = visitFileFailed(path, e);
+        var _ = visitFileFailed(path, e);
       }
     }
   }

@@ -105,15 +105,14 @@ public final class DoctorCommand implements Callable<Integer> {
     report.put(
         "checks",
         findings.stream()
-            .map(
-                finding -> {
-                  Map<String, Object> check = new LinkedHashMap<>();
-                  check.put("check", finding.check());
-                  check.put("verdict", word(finding));
-                  check.put("found", finding.found());
-                  check.put("advice", finding.advice());
-                  return check;
-                })
+            .map(finding -> {
+              Map<String, Object> check = new LinkedHashMap<>();
+              check.put("check", finding.check());
+              check.put("verdict", word(finding));
+              check.put("found", finding.found());
+              check.put("advice", finding.advice());
+              return check;
+            })
             .toList());
     return report;
   }

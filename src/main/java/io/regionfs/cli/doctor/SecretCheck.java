@@ -34,7 +34,7 @@ final class SecretCheck {
     try {
       secret = options.secret();
       if (encrypts) {
-        Encryption unused = Encryption.with(secret);
+        var _ = Encryption.with(secret);
       }
     } catch (CommandException | IOException e) {
       return new Finding(CHECK, Verdict.FAIL, String.valueOf(e.getMessage()), "");

@@ -104,17 +104,13 @@ public final class CheckCommand implements Callable<Integer> {
     if (Files.isDirectory(path.path())) {
       blocked.addAll(
           path.tree()
-              .forEachInode(
-                  found -> {
-                    FileMessages.Entry file = found.entry();
-                    if (file.isFile() && file.replicas() > 1 && file.mayHaveBytes()) {
-                      compare(
-                          path.node(),
-                          found.shownPath(),
-                          inMount.apply(found.path()),
-                          file.inode());
-                    }
-                  }));
+              .forEachInode(found -> {
+                FileMessages.Entry file = found.entry();
+                if (file.isFile() && file.replicas() > 1 && file.mayHaveBytes()) {
+                  compare(
+                      path.node(), found.shownPath(), inMount.apply(found.path()), file.inode());
+                }
+              }));
     } else {
       compare(path.node(), path.path().toString(), inMount.apply(path.tree().root()), path.inode());
     }

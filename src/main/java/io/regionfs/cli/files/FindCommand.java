@@ -115,15 +115,14 @@ public final class FindCommand implements Callable<Integer> {
         blocked.addAll(search(MountedPath.ofDirectory(path), out));
       }
       // Without --json the paths are printed already.
-      json.print(new Report(listed, blocked), unused -> {});
+      json.print(new Report(listed, blocked), _ -> {});
     } catch (UncheckedIOException e) {
       throw e.getCause();
     }
     if (spec != null) {
       PrintWriter err = spec.commandLine().getErr();
-      notListed.forEach(
-          (host, files) ->
-              err.println(host + " is away with " + Counts.files(files) + ": see --away"));
+      notListed.forEach((host, files) ->
+          err.println(host + " is away with " + Counts.files(files) + ": see --away"));
       if (wholeNotListed > 0) {
         err.println(
             Counts.files(wholeNotListed)

@@ -33,7 +33,7 @@ final class QuotaListCommand implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    var unused =
+    var _ =
         question.ask(
             ControlCommand.QUOTA_LIST, new ControlCommand.Empty(), QuotaListCommand::print);
     return ExitCodes.DONE;

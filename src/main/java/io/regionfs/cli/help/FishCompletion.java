@@ -8,6 +8,7 @@ import picocli.CommandLine.Model.OptionSpec;
 /** The completion script for fish. Source: complete(1) of fish. */
 final class FishCompletion {
   /** Prints the words that name the command on the line so far: "meta status". */
+  @SuppressWarnings("InlineFormatString") // a script of its own
   private static final String FIND_COMMAND =
       """
       function __regionfs_command

@@ -72,18 +72,16 @@ public record ManPage(String name, int section, NamedCommand command) {
     List<Text[][]> rows = new ArrayList<>();
     command.command().getCommandSpec().positionalParameters().stream()
         .filter(parameter -> !parameter.hidden())
-        .forEach(
-            parameter ->
-                rows.add(
-                    help.createDefaultParameterRenderer()
-                        .render(parameter, help.parameterLabelRenderer(), help.colorScheme())));
+        .forEach(parameter ->
+            rows.add(
+                help.createDefaultParameterRenderer()
+                    .render(parameter, help.parameterLabelRenderer(), help.colorScheme())));
     command
         .options()
-        .forEach(
-            option ->
-                rows.add(
-                    help.createDefaultOptionRenderer()
-                        .render(option, help.parameterLabelRenderer(), help.colorScheme())));
+        .forEach(option ->
+            rows.add(
+                help.createDefaultOptionRenderer()
+                    .render(option, help.parameterLabelRenderer(), help.colorScheme())));
     if (!rows.isEmpty()) {
       page.section("OPTIONS");
     }

@@ -34,14 +34,13 @@ public record NamedCommand(List<String> words, CommandLine command) {
     List<NamedCommand> children = new ArrayList<>();
     command
         .getSubcommands()
-        .forEach(
-            (name, child) -> {
-              if (!child.getCommandSpec().usageMessage().hidden()) {
-                List<String> path = new ArrayList<>(words);
-                path.add(name);
-                children.add(new NamedCommand(path, child));
-              }
-            });
+        .forEach((name, child) -> {
+          if (!child.getCommandSpec().usageMessage().hidden()) {
+            List<String> path = new ArrayList<>(words);
+            path.add(name);
+            children.add(new NamedCommand(path, child));
+          }
+        });
     return children;
   }
 

@@ -9,6 +9,7 @@ import picocli.CommandLine.Model.OptionSpec;
 /** The completion function for zsh. Source: zshcompsys(1), _arguments. */
 final class ZshCompletion {
   /** Finds the command on the line so far, and hides its words from _arguments. */
+  @SuppressWarnings("InlineFormatString") // a script of its own
   private static final String FIND_COMMAND =
       """
       #compdef regionfs

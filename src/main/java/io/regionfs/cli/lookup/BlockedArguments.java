@@ -38,7 +38,7 @@ public final class BlockedArguments {
 
   private static Optional<Blocked> examine(Path path) {
     try {
-      var unused = Files.readAttributes(path, BasicFileAttributes.class);
+      var _ = Files.readAttributes(path, BasicFileAttributes.class);
       return Optional.empty();
     } catch (IOException e) {
       return causeOf(path, e);

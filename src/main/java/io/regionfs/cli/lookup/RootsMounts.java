@@ -30,14 +30,13 @@ public final class RootsMounts {
         MountTable.now().above(path).filter(MountTable.Mount::isRegionFs);
     return mount
         .flatMap(RootsMounts::nodeOf)
-        .orElseThrow(
-            () ->
-                new CommandException(
-                    path
-                        + " is not in a RegionFS mount of this user"
-                        + (mount.isPresent()
-                            ? ": run this as the user who mounted it"
-                            : " ('regionfs status' lists them)")));
+        .orElseThrow(() ->
+            new CommandException(
+                path
+                    + " is not in a RegionFS mount of this user"
+                    + (mount.isPresent()
+                        ? ": run this as the user who mounted it"
+                        : " ('regionfs status' lists them)")));
   }
 
   private static Optional<RunningMounts.Entry> nodeOf(MountTable.Mount mount) {

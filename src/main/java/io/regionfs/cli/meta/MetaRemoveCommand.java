@@ -75,9 +75,8 @@ final class MetaRemoveCommand implements Callable<Integer> {
     List<Integer> rest = ids.stream().filter(other -> other != id).toList();
     long answering =
         rest.stream()
-            .filter(
-                other ->
-                    ReplicaCalls.byId(answers, other).filter(a -> a.reply() != null).isPresent())
+            .filter(other ->
+                ReplicaCalls.byId(answers, other).filter(a -> a.reply() != null).isPresent())
             .count();
     if (answering <= rest.size() / 2) {
       throw new CommandException(

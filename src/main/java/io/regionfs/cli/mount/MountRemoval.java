@@ -98,7 +98,7 @@ public final class MountRemoval {
       awaitEnd(last.get(), DEADLINE, display);
     }
     // The node takes itself off the list early. If it hangs, the next one says who has the state.
-    boolean unused = hasEnded(() -> !display.isBusy(), DEADLINE, display);
+    boolean _ = hasEnded(() -> !display.isBusy(), DEADLINE, display);
   }
 
   /**

@@ -55,13 +55,12 @@ public final class Remount {
     }
     Map<String, Object> fixed = fixed(before);
     fixed(after)
-        .forEach(
-            (option, value) -> {
-              if (!value.equals(fixed.get(option))) {
-                throw new CommandException(
-                    option + " cannot change while it is mounted: unmount, and mount again");
-              }
-            });
+        .forEach((option, value) -> {
+          if (!value.equals(fixed.get(option))) {
+            throw new CommandException(
+                option + " cannot change while it is mounted: unmount, and mount again");
+          }
+        });
     requireFree(before.metrics(), after.metrics());
     requireFree(before.page(), after.page());
     return after;

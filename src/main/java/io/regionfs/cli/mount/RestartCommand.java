@@ -82,7 +82,7 @@ public final class RestartCommand implements Callable<Integer> {
           Objects.requireNonNull(spec).commandLine(), String.valueOf(e.getMessage()), e);
     }
     try {
-      var unused =
+      var _ =
           before
               .control()
               .ask(

@@ -60,7 +60,7 @@ final class UnmountWarnings {
                   ? " lose them"
                   : " cannot use them until it is mounted again (--drain moves them away first)"));
     }
-    return lines;
+    return List.copyOf(lines);
   }
 
   private static long onlyHere(NodeStatus status) {

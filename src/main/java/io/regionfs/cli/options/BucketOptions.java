@@ -95,7 +95,7 @@ public class BucketOptions {
   /** A client with the credentials of this process's user, which it renews. */
   public Bucket open(BucketAddress address) throws BucketException {
     Access access = resolve();
-    var unused = access.keys.current();
+    var _ = access.keys.current();
     return new Bucket(
         address, access.anyRegion ? located(address, access) : access.endpoint, access.keys);
   }

@@ -42,11 +42,10 @@ public final class Hints {
     return parent.subcommands().values().stream()
         .map(command -> command.getCommandSpec())
         .filter(command -> !command.usageMessage().hidden())
-        .flatMap(
-            command ->
-                Stream.concat(
-                    Stream.of(command.name()),
-                    commands(command).map(below -> command.name() + " " + below)));
+        .flatMap(command ->
+            Stream.concat(
+                Stream.of(command.name()),
+                commands(command).map(below -> command.name() + " " + below)));
   }
 
   private static Stream<String> longOptions(CommandSpec command) {

@@ -53,6 +53,6 @@ public record Screen(int columns, boolean wraps) {
       }
     }
     lines.add(indent + text.substring(start));
-    return lines;
+    return List.copyOf(lines);
   }
 }

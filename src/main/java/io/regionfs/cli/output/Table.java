@@ -77,7 +77,7 @@ public final class Table {
     for (Integer column : optional) {
       int width = shown.stream().mapToInt(one -> widths[one] + gap.length()).sum() - gap.length();
       if (width > screen.columns()) {
-        shown.remove(column);
+        shown.remove(/* element */ column);
       }
     }
     return rows.stream().map(row -> line(row, shown, widths)).toList();

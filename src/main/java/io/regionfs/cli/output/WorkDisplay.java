@@ -62,7 +62,7 @@ public final class WorkDisplay {
     try {
       while (true) {
         TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
-        boolean unused = isBusy();
+        var _ = isBusy();
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt(); // it ends

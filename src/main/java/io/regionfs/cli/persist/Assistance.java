@@ -61,7 +61,7 @@ public record Assistance(Runnable onReady, Consumer<String> warnings, CountDownL
   }
 
   void run(Path directory, Target target) throws IOException, InterruptedException {
-    var unused = Generation.numbers(target);
+    var _ = Generation.numbers(target);
     try (Copier copier = new Copier(directory, target)) {
       try {
         copier.poll();

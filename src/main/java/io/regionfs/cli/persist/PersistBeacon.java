@@ -84,7 +84,7 @@ final class PersistBeacon implements AutoCloseable {
     try {
       Path real = Directories.resolved(directory.toAbsolutePath());
       for (boolean isLast = false; !isLast; ) {
-        boolean unused = changes.tryAcquire(Persisted.PERIOD.toMillis(), TimeUnit.MILLISECONDS);
+        var _ = changes.tryAcquire(Persisted.PERIOD.toMillis(), TimeUnit.MILLISECONDS);
         changes.drainPermits();
         isLast = ended;
         report(real, isLast);
@@ -100,7 +100,7 @@ final class PersistBeacon implements AutoCloseable {
       ControlClient node = MountedPath.nodeAbove(real).control();
       byte[] path = node.pathInMount(real).getBytes(StandardCharsets.ISO_8859_1);
       Persisted persisted = describe(new String(path, StandardCharsets.UTF_8));
-      var unused = node.ask(ControlCommand.PERSISTING, new Persisted.Report(persisted, isLast));
+      var _ = node.ask(ControlCommand.PERSISTING, new Persisted.Report(persisted, isLast));
     } catch (CommandException e) {
       // The directory is in no mount of this user, or its node is older or restarts.
       LOG.debug("The passes of {} are not reported: {}", directory, e.getMessage());

@@ -435,9 +435,8 @@ public final class Schedule implements AutoCloseable {
   private String age() {
     return persister
         .last()
-        .map(
-            last ->
-                " (the last generation, %d, is %s old)".formatted(last.generation(), ageOf(last)))
+        .map(last ->
+            " (the last generation, %d, is %s old)".formatted(last.generation(), ageOf(last)))
         .orElse("");
   }
 

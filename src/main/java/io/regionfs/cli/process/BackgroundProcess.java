@@ -157,7 +157,7 @@ public final class BackgroundProcess {
 
   private static String lastLine(Path file) throws IOException {
     List<String> lines = Files.exists(file) ? Files.readAllLines(file) : List.of();
-    return lines.isEmpty() ? "" : lines.get(lines.size() - 1).strip();
+    return lines.isEmpty() ? "" : lines.getLast().strip();
   }
 
   /** Reports that the background process is ready. It calls this once. */

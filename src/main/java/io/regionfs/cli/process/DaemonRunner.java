@@ -93,7 +93,7 @@ public final class DaemonRunner {
    */
   private static void loadRuntimeLibraries() {
     if (Path.of(System.getProperty("java.home")).endsWith("lib/runtime")) {
-      var unused = ManagementFactory.getGarbageCollectorMXBeans();
+      var _ = ManagementFactory.getGarbageCollectorMXBeans();
     }
   }
 

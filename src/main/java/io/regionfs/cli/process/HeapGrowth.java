@@ -7,12 +7,11 @@ import java.lang.ref.WeakReference;
 import java.util.function.LongSupplier;
 
 /**
- * Keeps the heap near the size of its live objects. The serial collector of Java 17 collects the
- * old generation before it enlarges it. That of Java 25 enlarges it up to a quarter of the host's
- * memory first, and has no option against that. For one thread.
+ * Keeps the heap near the size of its live objects. The serial collector enlarges the old
+ * generation up to a quarter of the host's memory before it collects it, and has no option against
+ * that. For one thread.
  */
 public final class HeapGrowth {
-  private static final int LAST_THRIFTY_JAVA = 21;
   private static final long SLACK_BYTES = 48 << 20;
 
   /** For a weak reference that has reached the old generation itself. */
@@ -29,9 +28,7 @@ public final class HeapGrowth {
   }
 
   public static void limitInThisProcess() {
-    if (Runtime.version().feature() > LAST_THRIFTY_JAVA) {
-      DaemonThreads.start(new HeapGrowth(HeapGrowth::usedNow, System::gc)::watch, "regionfs-heap");
-    }
+    DaemonThreads.start(new HeapGrowth(HeapGrowth::usedNow, System::gc)::watch, "regionfs-heap");
   }
 
   private static long usedNow() {
@@ -57,7 +54,7 @@ public final class HeapGrowth {
     }
   }
 
-  /** Allows as much garbage as Java 17 does with the launcher's MinHeapFreeRatio. */
+  /** Allows as much garbage as the launcher's MinHeapFreeRatio leaves room for. */
   void check() {
     if (usedBytes.getAsLong() > liveBytes + Math.max(SLACK_BYTES, liveBytes * 2 / 3)) {
       collect.run();

@@ -8,14 +8,10 @@ package io.regionfs.cli.process;
 public final class LaunchMechanism {
   private static final String PROPERTY = "jdk.lang.Process.launchMechanism";
 
-  /** From this version on Java warns of vfork(2), which is cheaper: it copies no page tables. */
-  private static final int VFORK_DEPRECATED = 25;
-
   private LaunchMechanism() {}
 
   /** To be called before the first program is started. The user's own choice stays. */
   public static void avoidHelper() {
-    System.getProperties()
-        .putIfAbsent(PROPERTY, Runtime.version().feature() < VFORK_DEPRECATED ? "VFORK" : "FORK");
+    System.getProperties().putIfAbsent(PROPERTY, "FORK");
   }
 }

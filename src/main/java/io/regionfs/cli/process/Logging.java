@@ -63,7 +63,7 @@ public final class Logging extends ContextAwareBase implements Configurator {
     // A class that was used to read the options may have made its logger already.
     if (LoggerFactory.getILoggerFactory() instanceof LoggerContext context
         && context.getLogger(Logger.ROOT_LOGGER_NAME).detachAppender(STDERR)) {
-      var unused = new Logging().configure(context);
+      var _ = new Logging().configure(context);
     }
   }
 

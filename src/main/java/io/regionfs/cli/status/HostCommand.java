@@ -39,7 +39,7 @@ public final class HostCommand implements Runnable {
       sortOptions = false,
       description = "List all hosts and their memory, including hosts that are down.")
   int list(@Mixin MountQuestion question) {
-    var unused =
+    var _ =
         question.ask(
             ControlCommand.HOSTS,
             new ControlCommand.Empty(),
@@ -69,7 +69,7 @@ public final class HostCommand implements Runnable {
           @Nullable Path directory) {
     RunningMounts.Entry node = ChosenMount.of(directory);
     String name = HostNames.of(typed, node);
-    var unused = node.control().ask(ControlCommand.HOST_FORGET, new HostMessages.Forget(name));
+    var _ = node.control().ask(ControlCommand.HOST_FORGET, new HostMessages.Forget(name));
     if (spec != null) {
       PrintWriter out = spec.commandLine().getOut();
       out.println(name + " is forgotten");

@@ -232,23 +232,15 @@ public final class StatusText {
                 status.node().trouble(),
                 status.fabric().trouble())
             .filter(text -> text != null && !text.isEmpty())
-            .map(
-                text ->
-                    new NodeStatus.Trouble(
-                        "",
-                        text,
-                        "see regionfs.log in " + status.node().stateDirectory(),
-                        List.of()));
+            .map(text ->
+                new NodeStatus.Trouble(
+                    "", text, "see regionfs.log in " + status.node().stateDirectory(), List.of()));
     Stream<NodeStatus.Trouble> down =
         status.nodes().stream()
             .filter(host -> !host.alive() && !host.program())
-            .map(
-                host ->
-                    new NodeStatus.Trouble(
-                        host.name(),
-                        "is down",
-                        "'regionfs find --away' lists its files",
-                        List.of()));
+            .map(host ->
+                new NodeStatus.Trouble(
+                    host.name(), "is down", "'regionfs find --away' lists its files", List.of()));
     return Stream.concat(own, down).toList();
   }
 
@@ -298,12 +290,11 @@ public final class StatusText {
 
   private static String calls(Map<String, Long> calls) {
     StringBuilder text = new StringBuilder();
-    calls.forEach(
-        (kind, count) -> {
-          if (count != 0) {
-            text.append(text.length() == 0 ? "" : ", ").append(count).append(' ').append(kind);
-          }
-        });
+    calls.forEach((kind, count) -> {
+      if (count != 0) {
+        text.append(text.length() == 0 ? "" : ", ").append(count).append(' ').append(kind);
+      }
+    });
     return text.length() == 0 ? "none answered" : text.toString();
   }
 

@@ -133,7 +133,7 @@ final class TopPage {
   /** Serves until the process is ended, or the job whose page it is. */
   static void serve(InetSocketAddress address, WebPage.Source data, PrintWriter out)
       throws IOException, InterruptedException {
-    var unused = data.now(); // a cluster that does not answer is reported here, not in the browser
+    var _ = data.now(); // a cluster that does not answer is reported here, not in the browser
     RetainedHistory retained = new RetainedHistory(data);
     collect(retained);
     PageToken token = PageToken.random();

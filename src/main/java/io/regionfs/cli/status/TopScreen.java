@@ -202,20 +202,19 @@ final class TopScreen implements AutoCloseable {
   }
 
   private boolean typed(int key, StringBuilder text) {
-    if (key == '\r' || key == '\n') {
-      input = null;
-      try {
-        seconds = TopCommand.seconds(text.toString());
-        return true;
-      } catch (IllegalArgumentException e) {
-        failure = String.valueOf(e.getMessage());
+    switch (key) {
+      case '\r', '\n' -> {
+        input = null;
+        try {
+          seconds = TopCommand.seconds(text.toString());
+          return true;
+        } catch (IllegalArgumentException e) {
+          failure = String.valueOf(e.getMessage());
+        }
       }
-    } else if (key == ESCAPE || key == CONTROL_C) {
-      input = null;
-    } else if (key == BACKSPACE || key == '\b') {
-      text.setLength(Math.max(0, text.length() - 1));
-    } else {
-      text.append((char) key);
+      case ESCAPE, CONTROL_C -> input = null;
+      case BACKSPACE, '\b' -> text.setLength(Math.max(0, text.length() - 1));
+      default -> text.append((char) key);
     }
     return false;
   }

@@ -161,14 +161,13 @@ public final class DownCommand implements Callable<Integer> {
     Map<String, String> hosts = new LinkedHashMap<>();
     survey
         .found()
-        .forEach(
-            (host, found) -> {
-              if (found.mounted()) {
-                hosts.put(
-                    host,
-                    "RegionFS is mounted there, but not by 'up' with this host name, user and --state-dir: give those of 'up', or run 'regionfs umount' there");
-              }
-            });
+        .forEach((host, found) -> {
+          if (found.mounted()) {
+            hosts.put(
+                host,
+                "RegionFS is mounted there, but not by 'up' with this host name, user and --state-dir: give those of 'up', or run 'regionfs umount' there");
+          }
+        });
     return hosts;
   }
 
@@ -274,9 +273,8 @@ public final class DownCommand implements Callable<Integer> {
     mounted
         .keySet()
         .retainAll(agents.one("looking for hosts", member, AgentCall.ALIVE, hosts).names());
-    mounted.replaceAll(
-        (host, reason) ->
-            "its programs can still write to the mount, but it cannot be reached: " + reason);
+    mounted.replaceAll((host, reason) ->
+        "its programs can still write to the mount, but it cannot be reached: " + reason);
     agents.check(mounted);
   }
 

@@ -17,7 +17,7 @@ final class ForgottenMountPoint {
    *     shows that it is meant
    */
   static void check(Path mountPoint, List<String> before, String searchPath) {
-    if (before.get(before.size() - 1).equals("--")) {
+    if (before.getLast().equals("--")) {
       return;
     }
     String name = mountPoint.toString();

@@ -74,7 +74,6 @@ final class HostCopiers {
 
   /** A copier that is not reached ends with its agent. */
   void end() throws InterruptedException {
-    var unused =
-        agents.each("ending the copiers", hosts, AgentCall.END_COPIERS, host -> Agents.NOTHING);
+    var _ = agents.each("ending the copiers", hosts, AgentCall.END_COPIERS, host -> Agents.NOTHING);
   }
 }

@@ -121,7 +121,7 @@ final class PersistedDirectories implements AutoCloseable {
             e);
       }
     }
-    var unused = startCopiers(agents, hosts);
+    var _ = startCopiers(agents, hosts);
     unsaved.addAll(directories);
     directories.forEach(one -> threads.add(DaemonThreads.start(() -> persist(one), "persist")));
   }

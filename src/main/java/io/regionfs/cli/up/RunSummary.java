@@ -69,7 +69,7 @@ final class RunSummary {
 
   /** To be called before the mounts end. */
   void awaitCounts() {
-    var unused = caches.join();
+    var _ = caches.join();
   }
 
   private List<String> askNode() {

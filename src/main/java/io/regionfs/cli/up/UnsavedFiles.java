@@ -99,7 +99,7 @@ record UnsavedFiles(Path mountPoint, List<Path> persisted, Instant start, boolea
     } catch (SystemCallException e) {
       return List.of(); // the command has removed it
     }
-    return paths;
+    return List.copyOf(paths);
   }
 
   /** Each path gets its share of the time, so that a large data set hides no checkpoint. */

@@ -31,7 +31,7 @@ import picocli.CommandLine.Spec;
       "Mount a new filesystem on several hosts, by ssh or srun.",
       "%nReturns when all hosts see each other's files. The hosts need FUSE. RegionFS is"
           + " brought along if it is missing, with its package's Java runtime; without one, the"
-          + " hosts need Java 17. If a host fails, nothing is left on any. Run it"
+          + " hosts need Java 25. If a host fails, nothing is left on any. Run it"
           + " again to add hosts, or to restart one, also after a reboot. In a Slurm job the filesystem ends with the job.%n"
     },
     footer = {

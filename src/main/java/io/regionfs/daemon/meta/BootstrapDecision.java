@@ -187,12 +187,11 @@ public record BootstrapDecision(
   /** A replica that waits to be added has an empty log in an old cluster too, but no voters. */
   private static boolean isBeingFounded(List<AdministrationReply> members) {
     return members.stream()
-        .allMatch(
-            m ->
-                m.getVotersCount() > 0
-                    && m.getTerm() == 0
-                    && m.getLastLogIndex() == 0
-                    && m.getSnapshotIndex() == 0);
+        .allMatch(m ->
+            m.getVotersCount() > 0
+                && m.getTerm() == 0
+                && m.getLastLogIndex() == 0
+                && m.getSnapshotIndex() == 0);
   }
 
   private static Conclusion leaderless(List<AdministrationReply> members) {

@@ -142,11 +142,10 @@ public final class ClusterBootstrap implements RpcHandler {
   private Map<Integer, AdministrationReply> ask() throws InterruptedException {
     Map<Integer, AdministrationReply> answers = new ConcurrentHashMap<>();
     Map<Integer, Thread> asking = new TreeMap<>();
-    others.forEach(
-        (id, other) -> {
-          Thread thread = DaemonThreads.start(() -> ask(id, other, answers), "hello-" + id);
-          asking.put(id, thread);
-        });
+    others.forEach((id, other) -> {
+      Thread thread = DaemonThreads.start(() -> ask(id, other, answers), "hello-" + id);
+      asking.put(id, thread);
+    });
     for (Thread thread : asking.values()) {
       thread.join();
     }

@@ -158,11 +158,10 @@ public final class MetadataReplica implements RpcHandler, AutoCloseable {
 
   /** Whether the cluster knows a host or a running program besides the node with this key. */
   boolean hasMemberBesides(long key) {
-    return replica.read(
-        namespace ->
-            namespace.nodes().all().stream()
-                .filter(member -> member.isLiving() || !member.identity().getProgram())
-                .anyMatch(member -> member.identity().getKey() != key));
+    return replica.read(namespace ->
+        namespace.nodes().all().stream()
+            .filter(member -> member.isLiving() || !member.identity().getProgram())
+            .anyMatch(member -> member.identity().getKey() != key));
   }
 
   long inodes() {

@@ -62,7 +62,7 @@ public record ReplicaAddresses(TreeMap<Integer, InetSocketAddress> addresses) {
     List<String> known = new ArrayList<>();
     for (String text : entries) {
       try {
-        var unused = entry(text);
+        var _ = entry(text);
         known.add(text);
       } catch (Addresses.UnknownName e) {
         String number = id(text.substring(0, text.indexOf('=')).strip()) + "=";
@@ -156,10 +156,9 @@ public record ReplicaAddresses(TreeMap<Integer, InetSocketAddress> addresses) {
   /** The list as protobuf messages. */
   List<ReplicaAddress> messages() {
     List<ReplicaAddress> messages = new ArrayList<>();
-    addresses.forEach(
-        (id, address) ->
-            messages.add(
-                ReplicaAddress.newBuilder().setId(id).setAddress(Addresses.text(address)).build()));
+    addresses.forEach((id, address) ->
+        messages.add(
+            ReplicaAddress.newBuilder().setId(id).setAddress(Addresses.text(address)).build()));
     return messages;
   }
 

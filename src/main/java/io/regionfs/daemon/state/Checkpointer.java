@@ -196,7 +196,7 @@ public final class Checkpointer implements AutoCloseable {
   }
 
   private static InterruptedException interrupted(Exception cause) {
-    boolean unused = Thread.interrupted();
+    var _ = Thread.interrupted();
     InterruptedException interrupted = new InterruptedException();
     interrupted.initCause(cause);
     return interrupted;

@@ -184,7 +184,7 @@ public final class Discarding {
     if (!Files.isSymbolicLink(directory)) {
       KnownFiles.deleteIfEmpty(directory);
     }
-    return foreign;
+    return List.copyOf(foreign);
   }
 
   private static boolean isOfNames(Path relative) {

@@ -46,11 +46,10 @@ public record MountedNodes(RunningMounts running) {
     Optional<RunningMounts.Entry> recorded = running.at(mountPoint);
     boolean suffices =
         recorded
-            .filter(
-                node ->
-                    node.isRunning()
-                        ? Files.exists(node.controlSocket())
-                        : KeptConnection.outlivesNode(running.watchdogNote(mountPoint)))
+            .filter(node ->
+                node.isRunning()
+                    ? Files.exists(node.controlSocket())
+                    : KeptConnection.outlivesNode(running.watchdogNote(mountPoint)))
             .isPresent();
     return suffices
         ? recorded
@@ -62,12 +61,11 @@ public record MountedNodes(RunningMounts running) {
     return running
         .above(path)
         .filter(node -> Files.exists(node.controlSocket()))
-        .or(
-            () ->
-                MountTable.now()
-                    .above(path)
-                    .flatMap(mount -> at(mount.mountPoint()))
-                    .filter(RunningMounts.Entry::isRunning))
+        .or(() ->
+            MountTable.now()
+                .above(path)
+                .flatMap(mount -> at(mount.mountPoint()))
+                .filter(RunningMounts.Entry::isRunning))
         .or(() -> running.above(path));
   }
 
@@ -90,11 +88,10 @@ public record MountedNodes(RunningMounts running) {
             .at(mount.mountPoint())
             .filter(mount::equals)
             .flatMap(MountedNodes::ask)
-            .ifPresent(
-                node -> {
-                  nodes.add(node);
-                  devices.add(mount.device());
-                });
+            .ifPresent(node -> {
+              nodes.add(node);
+              devices.add(mount.device());
+            });
       }
     }
     return nodes;

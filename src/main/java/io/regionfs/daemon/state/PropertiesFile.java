@@ -65,9 +65,8 @@ final class PropertiesFile {
   private static String checksum(Properties properties) {
     CRC32C crc = new CRC32C();
     new TreeMap<>(properties)
-        .forEach(
-            (key, value) ->
-                crc.update((key + "\0" + value + "\0").getBytes(StandardCharsets.UTF_8)));
+        .forEach((key, value) ->
+            crc.update((key + "\0" + value + "\0").getBytes(StandardCharsets.UTF_8)));
     return Long.toHexString(crc.getValue());
   }
 }

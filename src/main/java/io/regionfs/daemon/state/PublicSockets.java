@@ -52,10 +52,9 @@ public final class PublicSockets {
     Path unknown = Path.of("");
     return socketsOf(mount).stream()
         .findFirst()
-        .map(
-            socket ->
-                new RunningMounts.Entry(
-                    pidOf(socket), 0, mount.mountPoint(), unknown, unknown, socket, false, 0));
+        .map(socket ->
+            new RunningMounts.Entry(
+                pidOf(socket), 0, mount.mountPoint(), unknown, unknown, socket, false, 0));
   }
 
   private static long pidOf(Path socket) {
@@ -74,6 +73,6 @@ public final class PublicSockets {
     } catch (NoSuchFileException e) {
       return List.of();
     }
-    return found;
+    return List.copyOf(found);
   }
 }

@@ -147,10 +147,9 @@ public final class RunningMounts {
     Map<Path, Entry> entries = new TreeMap<>();
     for (Path directory : directories) {
       in(directory)
-          .forEach(
-              entry ->
-                  entries.merge(
-                      entry.mountPoint(), entry, (one, other) -> one.isRunning() ? one : other));
+          .forEach(entry ->
+              entries.merge(
+                  entry.mountPoint(), entry, (one, other) -> one.isRunning() ? one : other));
     }
     return List.copyOf(entries.values());
   }
@@ -170,7 +169,7 @@ public final class RunningMounts {
       throw new CommandException("cannot read " + directory + ": " + Directories.reason(e), e);
     }
 
-    return entries;
+    return List.copyOf(entries);
   }
 
   public Optional<Entry> at(Path mountPoint) {

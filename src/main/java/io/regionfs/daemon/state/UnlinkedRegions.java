@@ -47,10 +47,9 @@ public final class UnlinkedRegions implements AutoCloseable {
         1,
         cluster ->
             Stream.of("", MemoryDirectory.CACHED, MemoryDirectory.OWN_FILES)
-                .filter(
-                    name ->
-                        Files.exists(cluster.resolve(MemoryDirectory.SLOTS))
-                            && !Files.isSymbolicLink(cluster))
+                .filter(name ->
+                    Files.exists(cluster.resolve(MemoryDirectory.SLOTS))
+                        && !Files.isSymbolicLink(cluster))
                 .forEach(name -> forEachIn(cluster.resolve(name), processors(), this::unlink)));
   }
 
@@ -70,7 +69,7 @@ public final class UnlinkedRegions implements AutoCloseable {
     }
     int flags = LibC.O_RDONLY | LibC.O_NONBLOCK | LibC.O_CLOEXEC | FilesAt.O_NOFOLLOW;
     int descriptor = LibC.INSTANCE.open(file.toString(), flags, 0);
-    boolean unused = file.toFile().delete();
+    var _ = file.toFile().delete();
     if (descriptor >= 0) {
       hold(new Held(descriptor, LibC.INSTANCE.lseek(descriptor, 0, LibC.SEEK_END)))
           .ifPresent(UnlinkedRegions::free);
@@ -94,12 +93,11 @@ public final class UnlinkedRegions implements AutoCloseable {
   private static <T> void share(Iterator<T> items, int threads, Consumer<T> action) {
     IntStream.range(0, threads)
         .parallel()
-        .forEach(
-            thread -> {
-              for (T item = next(items); item != null; item = next(items)) {
-                action.accept(item);
-              }
-            });
+        .forEach(thread -> {
+          for (T item = next(items); item != null; item = next(items)) {
+            action.accept(item);
+          }
+        });
   }
 
   private static <T> @Nullable T next(Iterator<T> items) {

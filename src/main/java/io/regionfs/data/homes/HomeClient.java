@@ -132,7 +132,7 @@ public final class HomeClient {
 
   private boolean tryTell(HomeConnection link, HomeCall call) {
     try {
-      var unused = once(link, call, homes.options().attempt());
+      var _ = once(link, call, homes.options().attempt());
       return true;
     } catch (RpcException | FsException e) {
       LOG.debug("{} is not answered: {}", call.getCallCase(), e.getMessage());

@@ -109,7 +109,7 @@ public final class Homes implements AutoCloseable {
   }
 
   public Pace pace(NodeId home) {
-    return paces.computeIfAbsent(home, unused -> new Pace(environment));
+    return paces.computeIfAbsent(home, _ -> new Pace(environment));
   }
 
   /**

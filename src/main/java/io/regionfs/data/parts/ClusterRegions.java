@@ -246,7 +246,7 @@ public final class ClusterRegions implements Regions {
   }
 
   void changeLayout(InodeId inode, Layout next) {
-    var unused = metadata.changeLayout(inode, next, self, false);
+    var _ = metadata.changeLayout(inode, next, self, false);
   }
 
   /** Makes sure that no change of this version can succeed any more. Returns the layout now. */
@@ -284,7 +284,7 @@ public final class ClusterRegions implements Regions {
   PartFailure afterService(InodeId inode, PartFailure failed) {
     if (failed.failure().errno() == Errno.EAGAIN) {
       try {
-        var unused = metadata.attributes(inode);
+        var _ = metadata.attributes(inode);
       } catch (FsException e) {
         if (e.isOutcomeUnknown()) {
           return new PartFailure(failed.part(), e);
@@ -306,7 +306,7 @@ public final class ClusterRegions implements Regions {
           at(host).keepCopies(inode, host, wanted);
           return true;
         };
-    var unused = follow(inode, known, now -> tellPrimaries(now, keep));
+    var _ = follow(inode, known, now -> tellPrimaries(now, keep));
   }
 
   /**
@@ -317,7 +317,7 @@ public final class ClusterRegions implements Regions {
     for (int part = 0; part < layout.parts().size(); part++) {
       NodeId host = layout.part(part).primary();
       try {
-        var unused = PartFailure.at(part, () -> call.apply(host));
+        var _ = PartFailure.at(part, () -> call.apply(host));
       } catch (PartFailure e) {
         if (e.failure().errno() != Errno.EIO) {
           throw e;

@@ -97,7 +97,7 @@ final class FurtherPart {
       long from = offset == Growth.AT_END ? stat.size() : offset;
       Range needed = new Range(Math.max(from, last), from + length);
       long missing = length - stat.allocatedBytes();
-      var unused = choose(hosts, 0, missing); // before the tail, which costs calls for each hole
+      var _ = choose(hosts, 0, missing); // before the tail, which costs calls for each hole
       long held = heldByLast(full, stat.size());
       long tail = bytesOf(tail(file, start(file, needed, held, 0)));
       split(file, needed, choose(hosts, tail, missing), held);

@@ -188,7 +188,7 @@ public final class LayoutRegion implements Region {
   }
 
   public void run(long offset, long length, Consumer<Region> operation) {
-    Boolean unused =
+    Boolean _ =
         follow(
             offset,
             length,
@@ -235,7 +235,7 @@ public final class LayoutRegion implements Region {
           region.overwrite(offset, source, position, changed);
           return true;
         };
-    Boolean unused = follow(offset, changed.last(), true, overwrite);
+    var _ = follow(offset, changed.last(), true, overwrite);
   }
 
   @Override
@@ -344,11 +344,10 @@ public final class LayoutRegion implements Region {
 
   /** As {@link #findAppend}, for the append of an earlier process. */
   private long offsetOf(RequestProgress.Append append) {
-    return follow(
-        region ->
-            region.findAppend(
-                new AppendQuery(
-                    append.id(), append.since(), append.mayBeElsewhere(view.layout), true)));
+    return follow(region ->
+        region.findAppend(
+            new AppendQuery(
+                append.id(), append.since(), append.mayBeElsewhere(view.layout), true)));
   }
 
   @Override
@@ -439,7 +438,7 @@ public final class LayoutRegion implements Region {
 
   /** The host that copies reads one region, whatever the source's layout has become. */
   private boolean confirmStillIn(Region region) {
-    RegionStat unused = stat();
+    var _ = stat();
     return view.region.equals(region);
   }
 
@@ -476,16 +475,15 @@ public final class LayoutRegion implements Region {
 
   @Override
   public RegionStat finalStat() {
-    return follow(
-        region -> {
-          try {
-            return region.finalStat();
-          } catch (FsException e) {
-            throw regions.afterService(inode, new PartFailure(Parts.FIRST, e));
-          } catch (PartFailure e) {
-            throw regions.afterService(inode, e);
-          }
-        });
+    return follow(region -> {
+      try {
+        return region.finalStat();
+      } catch (FsException e) {
+        throw regions.afterService(inode, new PartFailure(Parts.FIRST, e));
+      } catch (PartFailure e) {
+        throw regions.afterService(inode, e);
+      }
+    });
   }
 
   @Override

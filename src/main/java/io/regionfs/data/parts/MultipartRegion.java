@@ -125,13 +125,12 @@ public final class MultipartRegion implements Region {
         piece.offset(),
         piece.length(),
         target,
-        whole.replacedBy(
-            (address, count) -> {
-              if (address != target.address()) {
-                Memory.copyWords(address, target.address(), count);
-              }
-              Memory.fill(target.address() + count, piece.length() - count, (byte) 0);
-            }));
+        whole.replacedBy((address, count) -> {
+          if (address != target.address()) {
+            Memory.copyWords(address, target.address(), count);
+          }
+          Memory.fill(target.address() + count, piece.length() - count, (byte) 0);
+        }));
   }
 
   @Override
@@ -217,7 +216,7 @@ public final class MultipartRegion implements Region {
         throw e;
       }
     }
-    long unused = turn.write(offset, source, position, length, 0);
+    var _ = turn.write(offset, source, position, length, 0);
   }
 
   /** Gets memory for all pieces before the first is written, so that ENOSPC changes no byte. */
@@ -455,7 +454,7 @@ public final class MultipartRegion implements Region {
             .filter(part -> parts.overlaps(part, offset, offset + length))
             .toArray();
     for (int part : touched) {
-      long unused = parts.size(part);
+      var _ = parts.size(part);
     }
     for (int part : touched) {
       parts.change(part, region -> region.allocate(FallocateMode.PUNCH_HOLE, offset, length));

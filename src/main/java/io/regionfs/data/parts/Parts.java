@@ -37,7 +37,7 @@ public record Parts(Environment environment, Layout layout, List<Region> regions
   }
 
   void change(int part, Consumer<Region> change) {
-    Boolean unused =
+    Boolean _ =
         ask(
             part,
             region -> {
@@ -84,8 +84,7 @@ public record Parts(Environment environment, Layout layout, List<Region> regions
     List<Runnable> works = new ArrayList<>();
     byPart.forEach(
         (part, some) -> works.add(() -> change(part, region -> inBatches(region, some, use))));
-    if (works.size() < 2
-        || pieces.get(pieces.size() - 1).end() - pieces.get(0).offset() < FanOut.LEAST_BYTES) {
+    if (works.size() < 2 || pieces.getLast().end() - pieces.get(0).offset() < FanOut.LEAST_BYTES) {
       works.forEach(Runnable::run);
     } else {
       FanOut.run(environment, works);

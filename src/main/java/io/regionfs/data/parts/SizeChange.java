@@ -98,7 +98,7 @@ final class SizeChange {
 
   /** As {@link #call}, for a change that is no write and has no result. */
   static void run(Parts parts, TurnFences fences, Consumer<SizeChange> change) {
-    Boolean unused =
+    Boolean _ =
         call(
             parts,
             fences,
@@ -230,15 +230,14 @@ final class SizeChange {
 
   /** Frees the leftovers of all parts that have bytes between the size and {@code end}. */
   void freeLeftovers(long end) {
-    inTime(
-        () -> {
-          fenceUpTo(end);
-          for (int part = FIRST + 1; part < parts.count(); part++) {
-            if (parts.overlaps(part, size(), end) && parts.size(part) > size()) {
-              cut(part, size());
-            }
-          }
-        });
+    inTime(() -> {
+      fenceUpTo(end);
+      for (int part = FIRST + 1; part < parts.count(); part++) {
+        if (parts.overlaps(part, size(), end) && parts.size(part) > size()) {
+          cut(part, size());
+        }
+      }
+    });
   }
 
   private void cut(int part, long size) {

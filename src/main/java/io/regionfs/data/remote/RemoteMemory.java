@@ -172,10 +172,9 @@ public final class RemoteMemory implements AutoCloseable {
         homes.traffic().retries().increment(); // the region may have moved
       }
     }
-    return file.follow(
-        region ->
-            region instanceof RemoteRegion now
-                && now.untilDone(transfer -> attempt(now, transfer, batch)));
+    return file.follow(region ->
+        region instanceof RemoteRegion now
+            && now.untilDone(transfer -> attempt(now, transfer, batch)));
   }
 
   private boolean attempt(RemoteRegion remote, Transfer transfer, MemoryBatch batch)
@@ -246,7 +245,7 @@ public final class RemoteMemory implements AutoCloseable {
     if (batch.isAtomic(i)) {
       batch.old(i, remote.useWord(batch.change(i)).old());
     } else if (batch.changes(i)) {
-      long unused = sizeFor(transfer, end);
+      var _ = sizeFor(transfer, end);
       ForwardedWriter.overwrite(transfer, offset, batch.length(i), local);
     } else {
       requireWithin(end, offset + RemoteReader.read(transfer, offset, end, local));
@@ -462,7 +461,7 @@ public final class RemoteMemory implements AutoCloseable {
         wait.fail(closedFailure());
       }
       homes.environment().await(wait.outcome());
-      var unused = wait.outcome().getNow(false);
+      var _ = wait.outcome().getNow(false);
       return wait.value();
     } catch (CompletionException e) {
       throw e.getCause() instanceof FsException failure ? failure : e;

@@ -252,18 +252,17 @@ final class RemoteRegion implements Region {
    * has lately answered a call.
    */
   private <T> T untilRead(Attempt<T> attempt) {
-    return untilDone(
-        transfer -> {
-          T result = attempt.with(transfer);
-          if (transfer.hasSeenCopies() && target.copy() == 0) {
-            long now = homes.environment().nanos();
-            if (transfer.region().mayBeReplacedAt(now)) {
-              var unused = transfer.askStat();
-              transfer.region().onConfirmed(now);
-            }
-          }
-          return result;
-        });
+    return untilDone(transfer -> {
+      T result = attempt.with(transfer);
+      if (transfer.hasSeenCopies() && target.copy() == 0) {
+        long now = homes.environment().nanos();
+        if (transfer.region().mayBeReplacedAt(now)) {
+          var _ = transfer.askStat();
+          transfer.region().onConfirmed(now);
+        }
+      }
+      return result;
+    });
   }
 
   @Override
@@ -277,11 +276,10 @@ final class RemoteRegion implements Region {
     }
     Local local = buffer.at(0);
     int count =
-        untilRead(
-            transfer ->
-                sink.needsWholeWords() && transfer.region().takesMasks()
-                    ? WordReader.read(transfer, offset, offset + wanted, local)
-                    : RemoteReader.read(transfer, offset, offset + wanted, local));
+        untilRead(transfer ->
+            sink.needsWholeWords() && transfer.region().takesMasks()
+                ? WordReader.read(transfer, offset, offset + wanted, local)
+                : RemoteReader.read(transfer, offset, offset + wanted, local));
     if (access.leases() != null) {
       access.leases().settle(this, offset, offset + count);
     }
@@ -298,11 +296,10 @@ final class RemoteRegion implements Region {
     if (tryWriteByLease(offset, length, new Write(offset, source, position, length))) {
       return;
     }
-    untilDone(
-        transfer -> {
-          writer.write(transfer, offset, length, local);
-          return true;
-        });
+    untilDone(transfer -> {
+      writer.write(transfer, offset, length, local);
+      return true;
+    });
   }
 
   @Override
@@ -325,11 +322,10 @@ final class RemoteRegion implements Region {
             offset, 0, place -> place.overwrite(offset, source, position, changed))) {
       return;
     }
-    untilDone(
-        transfer -> {
-          overwriter.overwrite(transfer, offset, changed, local);
-          return true;
-        });
+    untilDone(transfer -> {
+      overwriter.overwrite(transfer, offset, changed, local);
+      return true;
+    });
   }
 
   private record Write(long offset, TransferBuffer source, int position, int length)
@@ -529,7 +525,7 @@ final class RemoteRegion implements Region {
   @Override
   public void refuseLayoutsBefore(long version) {
     HomeCall.Builder call = HomeCall.newBuilder().setFence(version).setFencesTurns(true);
-    var unused = caller.untilAnswered(home, call.setInode(inode().value()).build(), deadline(0));
+    var _ = caller.untilAnswered(home, call.setInode(inode().value()).build(), deadline(0));
   }
 
   @Override
@@ -543,12 +539,10 @@ final class RemoteRegion implements Region {
 
     long end = offset + length;
     boolean has =
-        untilDone(
-            transfer ->
-                transfer.region().isWrittenByHome()
-                    ? transfer.expose(offset, end, end, false).covers(offset, end, false)
-                    : writer.reserve(
-                        transfer, offset, Math.toIntExact(length), target.copy() != 0));
+        untilDone(transfer ->
+            transfer.region().isWrittenByHome()
+                ? transfer.expose(offset, end, end, false).covers(offset, end, false)
+                : writer.reserve(transfer, offset, Math.toIntExact(length), target.copy() != 0));
     if (!has) {
       Region.super.reserve(offset, length);
     }
@@ -571,7 +565,7 @@ final class RemoteRegion implements Region {
   public RegionStat finalStat() {
     returnLease();
     if (writer.takeAskedAhead()) {
-      HomeReply unused = untilAnswered(trim());
+      var _ = untilAnswered(trim());
       forget(stat().size(), Long.MAX_VALUE);
     }
     return stat();
@@ -644,7 +638,7 @@ final class RemoteRegion implements Region {
   }
 
   private void change(HomeCall.Builder call, long bytes) {
-    HomeReply unused = untilAnswered(call, bytes);
+    var _ = untilAnswered(call, bytes);
   }
 
   private void forget(long from, long to) {

@@ -150,7 +150,7 @@ public final class RemoteRegions implements Regions {
   public Region beginPart(InodeId inode, NodeId host, long layoutVersion, long bytes) {
     long number = environment.random().nextLong(1, Long.MAX_VALUE);
     BeginPart.Builder part = BeginPart.newBuilder().setLayoutVersion(layoutVersion).setBytes(bytes);
-    var unused = ask(host, copyCall(inode, number).setBeginPart(part).build());
+    var _ = ask(host, copyCall(inode, number).setBeginPart(part).build());
     return openCopy(inode, host, number);
   }
 
@@ -195,7 +195,7 @@ public final class RemoteRegions implements Regions {
   public void makeCopy(InodeId inode, NodeId host, long number, NodeId home, long fillBytes) {
     HomeCall.Builder call =
         copyCall(inode, number).setMakeCopy(home.value()).setFillBytes(fillBytes);
-    var unused = ask(host, call.build());
+    var _ = ask(host, call.build());
   }
 
   /** Makes the copy that a former home has left at another host one of this home. */
@@ -207,7 +207,7 @@ public final class RemoteRegions implements Regions {
   /** Gives a copy another number. Who knows only the old one cannot change the copy any more. */
   public void renumberCopy(InodeId inode, NodeId host, long number, long now) {
     HomeCall.Builder call = copyCall(inode, number).setRenumberCopy(now);
-    var unused = ask(host, call.build());
+    var _ = ask(host, call.build());
   }
 
   /**
@@ -236,7 +236,7 @@ public final class RemoteRegions implements Regions {
   @Override
   public void replaceLost(InodeId inode, NodeId copy) {
     HomeCall call = about(inode).setReplaceLost(Ping.getDefaultInstance()).build();
-    var unused = ask(copy, call);
+    var _ = ask(copy, call);
   }
 
   /**
@@ -262,7 +262,7 @@ public final class RemoteRegions implements Regions {
   public void reportLost(List<InodeId> inodes, NodeId host, NodeId self) {
     HomeCall call =
         HomeCall.newBuilder().setReportLost(list(inodes)).setSender(self.value()).build();
-    var unused = ask(host, call);
+    var _ = ask(host, call);
   }
 
   private static InodeList list(List<InodeId> inodes) {
@@ -274,7 +274,7 @@ public final class RemoteRegions implements Regions {
   @Override
   public void keepCopies(InodeId inode, NodeId home, int wanted) {
     HomeCall call = about(inode).setKeepCopies(wanted).build();
-    var unused = ask(home, call);
+    var _ = ask(home, call);
   }
 
   /** Opens a region that exists, for a program that uses it as memory. The caller closes it. */
@@ -443,7 +443,7 @@ public final class RemoteRegions implements Regions {
     files.forEach(file -> ask.addInodes(file.value()));
     if (opening) {
       ask.setTicket(environment.random().nextLong());
-      var unused = ask(home, HomeCall.newBuilder().setBorrow(ask).build());
+      var _ = ask(home, HomeCall.newBuilder().setBorrow(ask).build());
     } else {
       caller.tell(home, HomeCall.newBuilder().setBorrow(ask).build());
     }

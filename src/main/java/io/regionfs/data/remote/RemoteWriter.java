@@ -8,7 +8,6 @@ import io.regionfs.model.FsException;
 import io.regionfs.proto.FurtherStripes;
 import io.regionfs.proto.Grow;
 import io.regionfs.proto.HomeCall;
-import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.Truncate;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.threads.Environment;
@@ -249,7 +248,7 @@ final class RemoteWriter {
     if (announced) {
       transfer.writeWrittenRange(Slot.wantsCopiesWhile(offset, end));
     }
-    boolean unused = start(transfer, map, offset, end, local); // no other host reads meanwhile
+    var _ = start(transfer, map, offset, end, local); // no other host reads meanwhile
     return true;
   }
 
@@ -325,8 +324,7 @@ final class RemoteWriter {
       return word;
     }
     Truncate.Builder extension = Truncate.newBuilder().setSize(offset).setExtend(true);
-    HomeReply unused =
-        transfer.call(HomeCall.newBuilder().setTruncate(extension), offset - Slot.sizeOf(word));
+    var _ = transfer.call(HomeCall.newBuilder().setTruncate(extension), offset - Slot.sizeOf(word));
     return transfer.refresh();
   }
 

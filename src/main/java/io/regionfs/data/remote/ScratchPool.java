@@ -59,7 +59,7 @@ final class ScratchPool<T> implements AutoCloseable {
     }
     long address = Memory.addressOf(slab) + used;
     used += Workspace.BYTES;
-    int key = registrations.get(registrations.size() - 1).localKey();
+    int key = registrations.getLast().localKey();
     return maker.apply(
         new Workspace(connection.newBatch(), address, Memory.addressOf(slab), key, slab));
   }

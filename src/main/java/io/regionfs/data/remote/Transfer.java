@@ -355,7 +355,7 @@ final class Transfer implements AutoCloseable {
       }
     }
     HomeReply reply = askStat();
-    long unused = sizeWordOf(reply); // shows when the region has ceased to be direct
+    var _ = sizeWordOf(reply); // shows when the region has ceased to be direct
     return Messages.regionStat(reply.getStat());
   }
 

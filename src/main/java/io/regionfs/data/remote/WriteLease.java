@@ -130,7 +130,7 @@ final class WriteLease {
     try {
       boolean ready = home.prepareWrite(offset, length);
       for (int i = 0; ready && i < copies.size(); i++) {
-        boolean unused = copies.get(i).prepareWrite(offset, length);
+        var _ = copies.get(i).prepareWrite(offset, length);
       }
       return ready;
     } catch (FsException e) {

@@ -93,7 +93,7 @@ public final class WriteLeases {
 
   /** Returns a lease under which a write has failed, and waits until all copies are equal again. */
   void giveUp(WriteLease lease, RemoteRegion region) {
-    var unused = region.untilAnswered(returnOf(lease, false));
+    var _ = region.untilAnswered(returnOf(lease, false));
     leases.remove(lease.number());
   }
 

@@ -127,7 +127,7 @@ public final class WordWaits implements AutoCloseable {
       if (seen.isPresent()) {
         met.complete(until.isMetBy(value()));
       } else {
-        var unused = environment.completeAfter(met, FIRST_LOOK, false);
+        var _ = environment.completeAfter(met, FIRST_LOOK, false);
       }
     }
   }
@@ -169,7 +169,7 @@ public final class WordWaits implements AutoCloseable {
       group.looking |= isFirst;
       group.waits.add(wait);
     }
-    var unused = wait.met.whenComplete((met, failure) -> leave(group, wait));
+    var _ = wait.met.whenComplete((met, failure) -> leave(group, wait));
     if (timeoutNanos != FOREVER) {
       Environment.Timer timer =
           environment.schedule(Duration.ofNanos(Math.max(0, timeoutNanos)), wait::onDeadline);
@@ -255,7 +255,7 @@ public final class WordWaits implements AutoCloseable {
     WordCondition any = waits.stream().map(wait -> wait.until).reduce(WordCondition::or).get();
     WordCall load = WordCall.load(group.place.offset).waitingFor(any);
     try {
-      Region region = waits.get(waits.size() - 1).region;
+      Region region = waits.getLast().region;
       WordWatch watch = watcher.watch(region, load, met -> onEnded(group, waits, met));
       if (watch == null) {
         lookAgain(group);
@@ -279,7 +279,7 @@ public final class WordWaits implements AutoCloseable {
     if (met.isPresent()) {
       lookAgain(group);
     } else {
-      var unused = environment.schedule(PAUSE, () -> lookAgain(group));
+      var _ = environment.schedule(PAUSE, () -> lookAgain(group));
     }
   }
 

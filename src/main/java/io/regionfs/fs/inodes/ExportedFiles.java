@@ -155,7 +155,7 @@ public final class ExportedFiles implements AutoCloseable {
       return;
     }
     try {
-      Metadata.Removal unused = metadata.endExport(inode);
+      var _ = metadata.endExport(inode);
       inodes.ended(inode);
       endBytes(inode, exporter);
       watched.remove(inode, exporter);

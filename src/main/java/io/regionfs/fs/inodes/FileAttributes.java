@@ -85,7 +85,7 @@ public final class FileAttributes {
       if (!metadata.node(file.home()).alive()) {
         return false;
       }
-      boolean unused = regions.isEmpty(file.inode(), file.home()); // it may be written by now
+      var _ = regions.isEmpty(file.inode(), file.home()); // it may be written by now
       return true;
     } catch (FsException e) {
       acceptLoss(file, e);

@@ -43,7 +43,7 @@ public final class FileRoom {
   /** The node has learned the size of a file with passthrough. */
   public void onPassedSize(long size, long allocatedBytes) {
     if (mayBeFilled && soughtFor.getAndAccumulate(size, Math::max) < size) {
-      boolean unused = tryMakeRoom(size - allocatedBytes);
+      var _ = tryMakeRoom(size - allocatedBytes);
     }
   }
 

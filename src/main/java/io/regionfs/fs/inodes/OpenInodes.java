@@ -250,8 +250,7 @@ public final class OpenInodes implements AutoCloseable {
     // A file that is being made is open before the table has an entry for it.
     CompletableFuture<?>[] making =
         creations.stream().map(creation -> creation.done).toArray(CompletableFuture<?>[]::new);
-    var unused =
-        CompletableFuture.allOf(making).thenRun(() -> closeQueue.soon(() -> reconcile(fresh)));
+    var _ = CompletableFuture.allOf(making).thenRun(() -> closeQueue.soon(() -> reconcile(fresh)));
   }
 
   /** Has the service count exactly those of the files as open that are open here. */

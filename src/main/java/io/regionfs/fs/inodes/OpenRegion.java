@@ -347,7 +347,7 @@ final class OpenRegion {
   @SuppressWarnings("WaitNotInLoop") // attach() loops
   private void awaitAttached() {
     try {
-      var unused = attached.await(ATTACH_RETRY_MILLIS, TimeUnit.MILLISECONDS);
+      var _ = attached.await(ATTACH_RETRY_MILLIS, TimeUnit.MILLISECONDS);
     } catch (InterruptedException e) {
       throw OpenInode.interrupted(id, e);
     }

@@ -136,7 +136,7 @@ final class ServiceOpenState {
   /** Tells the service of a writable mapping, once in a write session. */
   void noteMapped() {
     if (!mapped) {
-      Attributes unused = metadata.openMapped(id);
+      var _ = metadata.openMapped(id);
       mapped = true;
     }
   }
@@ -364,7 +364,7 @@ final class ServiceOpenState {
   /** The service has been told that nothing is open here. */
   void ended() {
     end();
-    var unused = region.endSession();
+    var _ = region.endSession();
     region.close();
   }
 

@@ -192,14 +192,13 @@ public final class SmallFiles implements AutoCloseable {
       return;
     }
     try {
-      background.execute(
-          () -> {
-            try {
-              fetch(home, slots);
-            } finally {
-              fetching.decrementAndGet();
-            }
-          });
+      background.execute(() -> {
+        try {
+          fetch(home, slots);
+        } finally {
+          fetching.decrementAndGet();
+        }
+      });
     } catch (RejectedExecutionException | OutOfMemoryError e) { // closed, or no thread can start
       fetching.decrementAndGet();
       slots.forEach(buffer::drop);

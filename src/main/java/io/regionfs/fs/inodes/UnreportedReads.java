@@ -95,17 +95,16 @@ final class UnreportedReads {
 
   private void schedule() {
     if (scheduled.compareAndSet(false, true)) {
-      later.accept(
-          () -> {
-            try {
-              report();
-            } finally {
-              scheduled.set(false);
-              if (!reads.isEmpty()) {
-                schedule();
-              }
-            }
-          });
+      later.accept(() -> {
+        try {
+          report();
+        } finally {
+          scheduled.set(false);
+          if (!reads.isEmpty()) {
+            schedule();
+          }
+        }
+      });
     }
   }
 

@@ -25,9 +25,8 @@ public enum Coherence {
    */
   public static Coherence parse(String text) {
     return UserInput.choice(text, values())
-        .orElseThrow(
-            () ->
-                new IllegalArgumentException(
-                    "coherent is 'open', 'notify' or 'none', not '" + text + "'"));
+        .orElseThrow(() ->
+            new IllegalArgumentException(
+                "coherent is 'open', 'notify' or 'none', not '" + text + "'"));
   }
 }

@@ -20,8 +20,7 @@ public enum Lifetime {
    */
   public static Lifetime parse(String text) {
     return UserInput.choice(text, values())
-        .orElseThrow(
-            () ->
-                new IllegalArgumentException("lifetime is 'file' or 'owner', not '" + text + "'"));
+        .orElseThrow(() ->
+            new IllegalArgumentException("lifetime is 'file' or 'owner', not '" + text + "'"));
   }
 }

@@ -271,7 +271,7 @@ public final class InodePages {
       givenWithoutDigestsAt.accumulateAndGet(time.get(), Math::max);
       lastUpdate = null;
     }
-    long unused = give(size);
+    var _ = give(size);
   }
 
   synchronized void forgetEarlierPages() {
@@ -328,11 +328,10 @@ public final class InodePages {
    * @param isCopy whether the bytes at an address stay as they are during the call
    */
   private ReadSink digesting(Range range, long now, LongPredicate isCopy, ReadSink sink) {
-    return sink.replacedBy(
-        (address, count) -> {
-          recordByDigests(range, isCopy.test(address) ? address : 0, count, now);
-          sink.accept(address, count);
-        });
+    return sink.replacedBy((address, count) -> {
+      recordByDigests(range, isCopy.test(address) ? address : 0, count, now);
+      sink.accept(address, count);
+    });
   }
 
   /**
@@ -353,7 +352,7 @@ public final class InodePages {
   private synchronized void putDigests(long first, long[] made, long now) {
     long from = first * PAGE;
     long to = (first + made.length) * PAGE;
-    long unused = earlier.remove(from, to);
+    var _ = earlier.remove(from, to);
     if (!writable) {
       forgetTwins(from, to);
     }

@@ -78,10 +78,9 @@ final class OutdatedPages {
     LongStream offsets =
         suspected.bytes() <= FEW_BYTES
             ? Range.listOf(suspected).stream()
-                .flatMapToLong(
-                    range ->
-                        LongStream.iterate(
-                            range.from() & -WINDOW, at -> at < range.to(), at -> at + WINDOW))
+                .flatMapToLong(range ->
+                    LongStream.iterate(
+                        range.from() & -WINDOW, at -> at < range.to(), at -> at + WINDOW))
             : LongStream.of(pages.recordedGroups()).map(page -> page * PAGE & -WINDOW);
     return offsets.sorted().distinct();
   }

@@ -94,7 +94,7 @@ public final class PageSlab implements AutoCloseable {
     PageSlab slab = new PageSlab(mapping, bytes, pages, file);
     if (file == null) {
       // Only advice: a kernel without huge pages refuses it.
-      int unused =
+      var _ =
           C.madvise(
               slab.base,
               chunks * HugePages.BYTES,
@@ -194,7 +194,7 @@ public final class PageSlab implements AutoCloseable {
         file.free(chunk, labelsOf(chunk));
       }
       // If the kernel refuses, the chunk keeps its memory, and its next user gets it.
-      int unused = C.madvise(pagesOf(chunk), HugePages.BYTES, MADV_DONTNEED);
+      var _ = C.madvise(pagesOf(chunk), HugePages.BYTES, MADV_DONTNEED);
       held.clear(chunk);
       spare--;
       leastSpare = Math.min(leastSpare, spare);
@@ -204,6 +204,6 @@ public final class PageSlab implements AutoCloseable {
   /** The addresses are no longer valid. */
   @Override
   public void close() {
-    int unused = C.munmap(mapping, mappingBytes);
+    var _ = C.munmap(mapping, mappingBytes);
   }
 }

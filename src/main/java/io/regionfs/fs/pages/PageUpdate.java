@@ -98,7 +98,7 @@ public final class PageUpdate {
     PageAdoption.run(pages, cached, pages::adoptTwins);
     pages.dropStale(busy);
     pages.forgetDigests();
-    long unused = run(pages, region, null, When.ALWAYS, Unlogged.COMPARE);
+    var _ = run(pages, region, null, When.ALWAYS, Unlogged.COMPARE);
   }
 
   private long run(

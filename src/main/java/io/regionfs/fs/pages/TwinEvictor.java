@@ -161,7 +161,7 @@ public final class TwinEvictor implements Twins.Taker, AutoCloseable {
 
   /** As {@link #take}, as far as there is room now. */
   void takeFree(long[] twins) {
-    int unused = memory.take(twins, 0);
+    var _ = memory.take(twins, 0);
     watchMemory();
   }
 

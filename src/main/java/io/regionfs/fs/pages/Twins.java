@@ -209,13 +209,10 @@ public final class Twins {
             ? LongStream.range(first, end)
             : LongStream.of(blockStarts())
                 .filter(start -> start + BLOCK_PAGES > first)
-                .flatMap(
-                    start ->
-                        LongStream.range(
-                            Math.max(first, start), Math.min(end, start + BLOCK_PAGES)));
-    pages.forEach(
-        page ->
-            markZeroed(page, Math.min((int) Math.max(0, from - page * PAGE), zeroedFrom(page))));
+                .flatMap(start ->
+                    LongStream.range(Math.max(first, start), Math.min(end, start + BLOCK_PAGES)));
+    pages.forEach(page ->
+        markZeroed(page, Math.min((int) Math.max(0, from - page * PAGE), zeroedFrom(page))));
   }
 
   /**

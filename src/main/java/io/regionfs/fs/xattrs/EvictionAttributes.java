@@ -79,12 +79,11 @@ final class EvictionAttributes {
       throw AttributeRefusal.of(Metadata.TTL, Errno.EINVAL, String.valueOf(e.getMessage()));
     }
     return TimeToLive.ofSeconds(time.toSeconds())
-        .orElseThrow(
-            () ->
-                AttributeRefusal.of(
-                    Metadata.TTL,
-                    Errno.EINVAL,
-                    "it can be off, or a time from 1s to 3650d, such as 30m or 2h"))
+        .orElseThrow(() ->
+            AttributeRefusal.of(
+                Metadata.TTL,
+                Errno.EINVAL,
+                "it can be off, or a time from 1s to 3650d, such as 30m or 2h"))
         .toString();
   }
 

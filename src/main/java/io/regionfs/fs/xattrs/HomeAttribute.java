@@ -51,13 +51,12 @@ public final class HomeAttribute {
   byte[] lenders() {
     return metadata.nodes().stream()
         .filter(ClusterNode::mayTakeFiles)
-        .map(
-            node ->
-                (node.id().equals(self) ? "here " : "there ")
-                    + node.freeBytes()
-                    + " "
-                    + node.name()
-                    + "\n")
+        .map(node ->
+            (node.id().equals(self) ? "here " : "there ")
+                + node.freeBytes()
+                + " "
+                + node.name()
+                + "\n")
         .collect(Collectors.joining())
         .getBytes(StandardCharsets.UTF_8);
   }
@@ -93,16 +92,13 @@ public final class HomeAttribute {
       return choice.emptiestOfAll();
     }
     return metadata.nodes().stream()
-        .filter(
-            node ->
-                wish.equals(HomeChoice.HERE) ? node.id().equals(self) : node.name().equals(wish))
+        .filter(node ->
+            wish.equals(HomeChoice.HERE) ? node.id().equals(self) : node.name().equals(wish))
         .filter(ClusterNode::isLender)
         .map(ClusterNode::id)
         .findAny()
-        .orElseThrow(
-            () ->
-                AttributeRefusal.of(
-                    Metadata.HOME, Errno.ENOSPC, "'" + wish + "' lends no memory now"));
+        .orElseThrow(() ->
+            AttributeRefusal.of(Metadata.HOME, Errno.ENOSPC, "'" + wish + "' lends no memory now"));
   }
 
   private void move(Attributes file, NodeId to) {

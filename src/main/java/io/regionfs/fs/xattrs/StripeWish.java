@@ -45,7 +45,7 @@ record StripeWish(int hosts, long bytes) {
         throw refusal(text);
       }
     }
-    StripeWish unused = of(text);
+    var _ = of(text);
     return text;
   }
 

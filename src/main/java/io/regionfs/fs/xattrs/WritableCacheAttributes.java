@@ -54,11 +54,10 @@ record WritableCacheAttributes(Metadata metadata) {
     Metadata.DirectoryPage page = metadata.listNew(directory, afterCookie);
     List<NewNamesPage.Entry> entries =
         page.entries().stream()
-            .map(
-                entry ->
-                    new NewNamesPage.Entry(
-                        new String(entry.name().bytes(), StandardCharsets.ISO_8859_1),
-                        entry.type().modeBits()))
+            .map(entry ->
+                new NewNamesPage.Entry(
+                    new String(entry.name().bytes(), StandardCharsets.ISO_8859_1),
+                    entry.type().modeBits()))
             .toList();
     return new NewNamesPage(entries, page.goesOnAfter());
   }

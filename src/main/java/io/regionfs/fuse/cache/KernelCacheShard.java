@@ -289,8 +289,7 @@ public final class KernelCacheShard {
         var entry = all.next();
         Cached cached = entry.getValue();
         if (later(later(cached.attributesUntil, cached.namesUntil), cached.busyUntil) - now <= 0) {
-          boolean unused =
-              cached.acls && notifier.dropAttributes(entry.getKey()); // forget() could not
+          var _ = cached.acls && notifier.dropAttributes(entry.getKey()); // forget() could not
           all.remove();
         }
       }

@@ -526,7 +526,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   @Override
   public boolean dropAndAwaitStores(InodeId inode, List<Range> ranges) {
     ranges.forEach(range -> pages.dropStale(inode.value(), range.from(), range.length()));
-    Range all = new Range(ranges.get(0).from(), ranges.get(ranges.size() - 1).to());
+    Range all = new Range(ranges.get(0).from(), ranges.getLast().to());
     return all.length() <= 0 || pages.awaitStores(inode.value(), all.from(), all.length());
   }
 
@@ -549,18 +549,17 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
 
   @Override
   public void dropAttributes(InodeId inode) {
-    boolean unused = notifier.dropAttributes(inode.value());
+    var _ = notifier.dropAttributes(inode.value());
   }
 
   @Override
   public int retrieve(InodeId inode, long offset, int length, ReadSink sink) {
     int[] count = {-1};
-    boolean unused =
-        pages.whileWaiting(
-            () -> {
-              count[0] = retrievals.retrieve(inode.value(), offset, length, sink);
-              return true;
-            });
+    boolean _ =
+        pages.whileWaiting(() -> {
+          count[0] = retrievals.retrieve(inode.value(), offset, length, sink);
+          return true;
+        });
     return count[0];
   }
 

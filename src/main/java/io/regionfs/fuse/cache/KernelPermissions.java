@@ -49,7 +49,7 @@ public final class KernelPermissions {
 
   /** Called before an answer with attributes that no check of a user relies on. */
   public void beforeAnswer(InodeId nodeId, Attributes answer) {
-    long unused = tell(nodeId, of(answer));
+    var _ = tell(nodeId, of(answer));
   }
 
   /** Called before the answer to GETATTR, with no lock held. */
@@ -66,7 +66,7 @@ public final class KernelPermissions {
 
   /** Called before an answer that the kernel never discards: to SETATTR, or with a new inode. */
   public void onSet(InodeId nodeId, Attributes answer) {
-    long unused = shards.apply(nodeId).updateNote(nodeId.value(), note -> of(answer) | TAKEN);
+    long _ = shards.apply(nodeId).updateNote(nodeId.value(), note -> of(answer) | TAKEN);
   }
 
   private long tell(InodeId nodeId, long permissions) {
@@ -81,7 +81,7 @@ public final class KernelPermissions {
 
   /** The kernel has them, unless it has been told others since. */
   private void onTaken(InodeId nodeId, long permissions) {
-    long unused =
+    long _ =
         shards
             .apply(nodeId)
             .updateNote(

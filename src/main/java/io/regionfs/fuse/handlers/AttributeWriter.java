@@ -47,7 +47,7 @@ final class AttributeWriter {
   static void sendAbsent(Reply out, long nanos) {
     out.clear(Entry.END);
     valid(out, Entry.ENTRY_VALID, Entry.ENTRY_VALID_NANOS, nanos);
-    boolean unused = out.send(Entry.END);
+    var _ = out.send(Entry.END);
   }
 
   /** Sends struct fuse_attr_out; the kernel may keep the attributes for so many nanoseconds. */
@@ -55,7 +55,7 @@ final class AttributeWriter {
     out.clear(AttrOut.END);
     valid(out, AttrOut.ATTR_VALID, AttrOut.ATTR_VALID_NANOS, nanos);
     put(out, AttrOut.ATTR, attributes);
-    boolean unused = out.send(AttrOut.END);
+    var _ = out.send(AttrOut.END);
   }
 
   private static void put(Reply out, int at, Attributes attributes) {
@@ -95,7 +95,7 @@ final class AttributeWriter {
     time(out, Statx.MTIME, Statx.MTIME + 8, attributes.mtime());
     out.int32(Statx.DEVICE_MAJOR, major(attributes.device()));
     out.int32(Statx.DEVICE_MINOR, minor(attributes.device()));
-    boolean unused = out.send(Statx.END);
+    var _ = out.send(Statx.END);
   }
 
   /** Linux packs 12 bits of the major number between those of the minor: linux/kdev_t.h. */

@@ -58,7 +58,7 @@ final class EntryReplies {
 
   /** Sends an inode under this node id. The kernel may cache neither name nor attributes. */
   void sendUncached(Reply out, InodeId nodeId, Attributes inode) {
-    boolean unused = caches.lookedUp(nodeId, inode);
+    var _ = caches.lookedUp(nodeId, inode);
     AttributeWriter.entry(out, inode, 0, 0);
     out.int64(Entry.NODE, nodeId.value());
     finish(NameGrant.NONE, nodeId, caches.now(), () -> out.send(Entry.END));

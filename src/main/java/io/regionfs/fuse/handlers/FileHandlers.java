@@ -158,7 +158,7 @@ final class FileHandlers implements AutoCloseable {
     int flags = kills ? open | FileSystem.OPEN_KILLS : open;
     int paged = caches.pageCache().hasPagesOfOrigin(in.node(), flags) ? FileSystem.OPEN_PAGED : 0;
     OpenFile file = fileSystem.open(in.node(), flags | paged, in.caller());
-    boolean unused =
+    var _ =
         sendOpened(
             in, out, ReplyLayout.Header.BYTES, opened(in.node(), file, flags, null, in.thread()));
   }
@@ -292,27 +292,26 @@ final class FileHandlers implements AutoCloseable {
   void restore(Map<HandleRecords.File, OpenFile> reopened) {
     passThrough.inherit(List.copyOf(reopened.keySet()));
     Map<Long, Opened> handles = new HashMap<>();
-    reopened.forEach(
-        (known, file) -> {
-          file.recordLocks(records.locks(), known.handle());
-          if (mayLackFlush(file)) { // its locks are resumed later
-            closing.onUnflushed(known.inode(), known.handle(), file::hasLocks);
-          }
-          failedWrites.opened(
-              known.handle(), known.flags(), known.backingId() != PassThrough.NONE, known.cached());
-          PageCache.Descriptor cache =
-              known.backingId() == PassThrough.NONE ? caches.pageCache().resume(known, file) : null;
-          handles.put(
-              known.handle(),
-              new Opened(
-                  known.inode(),
-                  known.flags(),
-                  known.backingId(),
-                  file,
-                  null,
-                  new DirectSplices.Pages(),
-                  cache));
-        });
+    reopened.forEach((known, file) -> {
+      file.recordLocks(records.locks(), known.handle());
+      if (mayLackFlush(file)) { // its locks are resumed later
+        closing.onUnflushed(known.inode(), known.handle(), file::hasLocks);
+      }
+      failedWrites.opened(
+          known.handle(), known.flags(), known.backingId() != PassThrough.NONE, known.cached());
+      PageCache.Descriptor cache =
+          known.backingId() == PassThrough.NONE ? caches.pageCache().resume(known, file) : null;
+      handles.put(
+          known.handle(),
+          new Opened(
+              known.inode(),
+              known.flags(),
+              known.backingId(),
+              file,
+              null,
+              new DirectSplices.Pages(),
+              cache));
+    });
     handles.values().forEach(opened -> followSize(opened, opened.inheritedId));
     for (HandleRecords.File known : reopened.keySet()) {
       watchMappings(

@@ -135,16 +135,15 @@ public final class InheritedFiles {
    */
   public void refresh(KernelCaches caches) {
     Set<InodeId> dropped = new HashSet<>();
-    files.forEach(
-        (known, file) -> {
-          if (known.backingId() == PassThrough.NONE && dropped.add(known.inode())) {
-            file.dropPages(0, Long.MAX_VALUE);
-          } else if (known.backingId() != PassThrough.NONE
-              && known.isWritten()
-              && hasPrivileges(known.inode())) {
-            caches.refresh(known.inode());
-          }
-        });
+    files.forEach((known, file) -> {
+      if (known.backingId() == PassThrough.NONE && dropped.add(known.inode())) {
+        file.dropPages(0, Long.MAX_VALUE);
+      } else if (known.backingId() != PassThrough.NONE
+          && known.isWritten()
+          && hasPrivileges(known.inode())) {
+        caches.refresh(known.inode());
+      }
+    });
   }
 
   private boolean hasPrivileges(InodeId inode) {

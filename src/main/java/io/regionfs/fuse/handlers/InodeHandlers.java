@@ -89,7 +89,7 @@ final class InodeHandlers {
       caches.permissions().beforeAnswer(in.nodeId(), attributes);
     }
     if (reader != null) {
-      var unused = reader.beforeRead(in.thread()); // the lease may have ended meanwhile
+      var _ = reader.beforeRead(in.thread()); // the lease may have ended meanwhile
     }
     PageCache pages = caches.pageCache();
     pages.beforeAttributes(attributes, in.thread());

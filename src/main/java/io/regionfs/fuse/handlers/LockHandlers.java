@@ -138,7 +138,7 @@ final class LockHandlers {
     interrupts.add(wait);
     if (!tryRun(wait)) {
       interrupts.remove(wait);
-      boolean unused = reply.error(Errno.ENOLCK);
+      var _ = reply.error(Errno.ENOLCK);
       reply.close();
     }
   }

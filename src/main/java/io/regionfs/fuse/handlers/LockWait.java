@@ -67,7 +67,7 @@ final class LockWait implements InterruptibleWait, Runnable {
       if (refusal == Errno.EINTR && interruption != null) {
         refusal = interruption;
       }
-      boolean unused = refusal == null ? reply.send() : reply.error(refusal);
+      var _ = refusal == null ? reply.send() : reply.error(refusal);
     }
   }
 
@@ -97,7 +97,7 @@ final class LockWait implements InterruptibleWait, Runnable {
     interrupts.remove(this);
     synchronized (this) {
       thread = null;
-      boolean unused = Thread.interrupted();
+      var _ = Thread.interrupted();
       return interrupted;
     }
   }

@@ -254,7 +254,7 @@ final class NameHandlers {
 
   /** Answers a MKDIR that an earlier process has carried out. */
   void sendMadeDirectory(Request in, Reply out, Attributes made) {
-    InodeId unused = directories.onFound(new Place(in.nodeId(), in.name(Mkdir.NAME)), made.inode());
+    var _ = directories.onFound(new Place(in.nodeId(), in.name(Mkdir.NAME)), made.inode());
     entries.send(out, made);
   }
 

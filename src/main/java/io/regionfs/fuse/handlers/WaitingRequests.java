@@ -77,7 +77,7 @@ final class WaitingRequests {
     if (ending) {
       waiting.interrupt(Errno.ENOTCONN);
     }
-    var unused = wait.outcome().whenComplete(waiting::onEnded);
+    var _ = wait.outcome().whenComplete(waiting::onEnded);
     return true;
   }
 
@@ -140,11 +140,10 @@ final class WaitingRequests {
       if (!mayBlock && requests.tryEnterRequest()) {
         send(requests, lastStep);
       } else {
-        workers.execute(
-            () -> {
-              requests.enterRequest();
-              send(requests, lastStep);
-            });
+        workers.execute(() -> {
+          requests.enterRequest();
+          send(requests, lastStep);
+        });
       }
     }
 

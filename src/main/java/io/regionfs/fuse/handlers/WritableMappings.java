@@ -151,7 +151,7 @@ final class WritableMappings implements AutoCloseable {
         Set<Long> mapped =
             byProcess.computeIfAbsent(one.process, id -> mappedBy(id).orElse(Set.of()));
         if (mapped.contains(one.inode.value())) {
-          var unused = one.note();
+          var _ = one.note();
         }
       }
     } finally {

@@ -201,7 +201,7 @@ public final class Reply implements ReadSink, AutoCloseable {
     Memory.putLong(vectors + VECTOR_BYTES, address);
     Memory.putLong(vectors + VECTOR_BYTES + 8, length);
     // If the reader is gone, there is nothing to undo.
-    boolean unused = channel.send(vectors, length == 0 ? 1 : 2);
+    var _ = channel.send(vectors, length == 0 ? 1 : 2);
   }
 
   @Override

@@ -42,7 +42,7 @@ final class AnonymousLookups {
     }
     all.add(new Given(answer, now));
     byInode.put(answer.found().inode(), all);
-    trim(byInode, list -> now - list.get(list.size() - 1).time);
+    trim(byInode, list -> now - list.getLast().time);
   }
 
   /** No rename can still be decided by what it found in the directory before this time. */

@@ -91,10 +91,9 @@ public final class RenameRaces {
   private Verdict afterLostNames(int thread, Answer answer, boolean resumed) {
     InodeId inode = answer.found().inode();
     List<Place> lost = formerPlaces(inode, thread == 0, answer.askedAt());
-    lost.removeIf(
-        place ->
-            place.equals(answer.place())
-                || (!hasOneName(answer) && isNamed(inode, place.parent(), place.name())));
+    lost.removeIf(place ->
+        place.equals(answer.place())
+            || (!hasOneName(answer) && isNamed(inode, place.parent(), place.name())));
     if (!resumed && lost.isEmpty()) {
       return Verdict.AS_FOUND;
     }
@@ -154,7 +153,7 @@ public final class RenameRaces {
   void beforeReopen(InodeId file) {
     List<Place> lost = formerPlaces(file, true, caches.now());
     lost.removeIf(place -> isNamed(file, place.parent(), place.name()));
-    boolean unused = awaitUnused(file, lost, OTHERS_LOCK);
+    var _ = awaitUnused(file, lost, OTHERS_LOCK);
   }
 
   /** A request has come whose call holds the directory's lock alone, and has done its lookups. */
@@ -234,9 +233,8 @@ public final class RenameRaces {
     DirectoryPaths paths = new DirectoryPaths(fileSystem, directories);
     return sources.stream()
         .flatMap(source -> paths.fromRoot(source).stream())
-        .anyMatch(
-            from ->
-                paths.fromRoot(target).filter(to -> given.are(mountPoint, from, to)).isPresent());
+        .anyMatch(from ->
+            paths.fromRoot(target).filter(to -> given.are(mountPoint, from, to)).isPresent());
   }
 
   /** The directory may be a parent, and an error would detach what is mounted below its dentry. */
@@ -282,7 +280,7 @@ public final class RenameRaces {
 
   private boolean isAbsent(Place place) {
     try {
-      InodeId unused = fileSystem.inodeOf(NodeIds.inode(place.parent()), place.name());
+      var _ = fileSystem.inodeOf(NodeIds.inode(place.parent()), place.name());
       return false;
     } catch (FsException e) {
       rethrowIfAborted(e);

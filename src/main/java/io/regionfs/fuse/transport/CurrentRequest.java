@@ -42,12 +42,12 @@ public final class CurrentRequest {
   public void begin(long request) {
     since = System.nanoTime();
     unique = request;
-    var unused = begun.incrementAndGet();
+    var _ = begun.incrementAndGet();
   }
 
   /** The thread takes no more requests. */
   void leave() {
-    var unused = begun.incrementAndGet();
+    var _ = begun.incrementAndGet();
   }
 
   /**
@@ -70,7 +70,7 @@ public final class CurrentRequest {
       }
       interrupted = false;
     }
-    boolean unused = Thread.interrupted();
+    var _ = Thread.interrupted();
   }
 
   long unique() {

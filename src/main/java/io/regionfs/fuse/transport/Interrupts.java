@@ -112,7 +112,7 @@ public final class Interrupts {
       if (thread.unique() == request) {
         thread.onSignal(request);
         watchAfter(Math.max(0, GRACE.toNanos() - thread.age()), thread, request);
-        boolean unused = interruptWait(request); // it may just have begun
+        var _ = interruptWait(request); // it may just have begun
         return true;
       }
     }
@@ -135,16 +135,16 @@ public final class Interrupts {
                   ? Processes.stateWithoutWaitOf(caller)
                   : ThreadState.HIDDEN;
           if (state.isBlocked()) {
-            boolean unused = interruptWait(request);
+            var _ = interruptWait(request);
           } else if (!state.isAsleep() && !state.equals(ThreadState.HIDDEN)) {
             lookForMissedSignal(request, caller);
           }
         };
-    Future<?> unused = clock.schedule(look, WATCH_PERIOD.toNanos(), TimeUnit.NANOSECONDS);
+    var _ = clock.schedule(look, WATCH_PERIOD.toNanos(), TimeUnit.NANOSECONDS);
   }
 
   private void watchAfter(long nanos, CurrentRequest thread, long request) {
-    Future<?> unused = clock.schedule(() -> watch(thread, request), nanos, TimeUnit.NANOSECONDS);
+    Future<?> _ = clock.schedule(() -> watch(thread, request), nanos, TimeUnit.NANOSECONDS);
   }
 
   private void watch(CurrentRequest thread, long request) {
@@ -153,7 +153,7 @@ public final class Interrupts {
       return;
     }
     thread.interrupt(request);
-    boolean unused = interruptWait(request); // it may have begun to wait for a lock meanwhile
+    var _ = interruptWait(request); // it may have begun to wait for a lock meanwhile
   }
 
   private static boolean yields(CurrentRequest thread) {
@@ -178,8 +178,7 @@ public final class Interrupts {
    * begin.
    */
   public void interruptLater(long request) {
-    Future<?> unused =
-        clock.schedule(() -> interrupt(request), GRACE.toMillis(), TimeUnit.MILLISECONDS);
+    Future<?> _ = clock.schedule(() -> interrupt(request), GRACE.toMillis(), TimeUnit.MILLISECONDS);
   }
 
   /**

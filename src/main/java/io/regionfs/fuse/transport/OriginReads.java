@@ -73,7 +73,7 @@ public final class OriginReads {
 
   private void watchIfMany() {
     if (running.size() >= MANY && watched.compareAndSet(false, true)) {
-      Future<?> unused =
+      Future<?> _ =
           clock.schedule(this::check, patienceNanos / CHECKS_IN_PATIENCE, TimeUnit.NANOSECONDS);
     }
   }

@@ -105,7 +105,7 @@ public final class RingRequestLoop implements RequestLoop {
         throw new RingsRefusedException("a queue is not ready after seconds", e);
       }
     }
-    Future<?> unused =
+    Future<?> _ =
         clock.scheduleWithFixedDelay(
             affinity::sweep, SWEEP_SECONDS, SWEEP_SECONDS, TimeUnit.SECONDS);
   }

@@ -29,15 +29,12 @@ public enum Transport {
    */
   public static Transport parse(String text) {
     return UserInput.choice(text, values())
-        .orElseThrow(
-            () ->
-                new IllegalArgumentException(
-                    "unknown transport '"
-                        + text
-                        + "' (known: "
-                        + Arrays.stream(values())
-                            .map(Transport::text)
-                            .collect(Collectors.joining(", "))
-                        + ")"));
+        .orElseThrow(() ->
+            new IllegalArgumentException(
+                "unknown transport '"
+                    + text
+                    + "' (known: "
+                    + Arrays.stream(values()).map(Transport::text).collect(Collectors.joining(", "))
+                    + ")"));
   }
 }

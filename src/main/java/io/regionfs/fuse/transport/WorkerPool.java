@@ -278,7 +278,7 @@ public final class WorkerPool {
     boolean allowed = total.get() < cap || total.get() < Math.min(MOST_THREADS, cap + waiting());
     if (!(allowed && startThread()) && !watched) {
       watched = true;
-      Future<?> unused =
+      Future<?> _ =
           clock.schedule(this::growLater, Interrupts.GRACE.toMillis(), TimeUnit.MILLISECONDS);
     }
   }

@@ -167,7 +167,7 @@ final class CachedQueries {
     if (reply.getPage().getUnchangedCount() > 0) {
       cache.fillPacked(question, page, granted(question, reply.getGrant()));
     } else {
-      var unused = keepListed(question, reply, page.directory(), page.afterCookie());
+      var _ = keepListed(question, reply, page.directory(), page.afterCookie());
     }
   }
 

@@ -165,7 +165,7 @@ final class Commands {
     } finally {
       if (reply == null) { // it may still arrive, and the service would not recall these inodes
         cache.change(forgotten);
-        var unused = abandoned().allDecided().thenRun(() -> cache.changed(forgotten));
+        var _ = abandoned().allDecided().thenRun(() -> cache.changed(forgotten));
       }
       if (operation.hasForwarded()) {
         delegated.onForwarded(operation.getForwarded(), reply);

@@ -13,7 +13,7 @@ import java.util.function.Consumer;
  */
 public final class CurrentReplicas {
   private volatile List<InetSocketAddress> addresses = List.of();
-  private volatile Consumer<List<InetSocketAddress>> listener = unused -> {};
+  private volatile Consumer<List<InetSocketAddress>> listener = _ -> {};
 
   /** The current addresses, or the configured ones while no others are known. */
   public List<InetSocketAddress> or(List<InetSocketAddress> configured) {

@@ -101,7 +101,7 @@ final class Holdings {
     }
     Attributes opened = tryOpen(file, delegated);
     if (opened == null && granted(file) == null && mayAsk(file, delegated)) {
-      Holding unused = queries.ask(file, true);
+      var _ = queries.ask(file, true);
       opened = tryOpen(file, delegated);
     }
     return opened;

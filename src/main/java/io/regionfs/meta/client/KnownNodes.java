@@ -116,7 +116,7 @@ final class KnownNodes {
   List<ClusterNode> renewBy(Supplier<List<ClusterNode>> question) {
     long asked = version;
     List<ClusterNode> nodes = question.get();
-    var unused = heard(nodes, asked);
+    var _ = heard(nodes, asked);
     return nodes;
   }
 

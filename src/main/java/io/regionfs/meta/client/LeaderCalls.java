@@ -120,11 +120,10 @@ final class LeaderCalls implements AutoCloseable {
   void gate(Message.Builder call) {
     if (clusterVersion.get() < ClusterVersion.LATEST) {
       Message asked = call.build();
-      atPresentVersion(
-          version -> {
-            Message passed = VersionGate.pass(asked, version);
-            call.clear().mergeFrom(passed);
-          });
+      atPresentVersion(version -> {
+        Message passed = VersionGate.pass(asked, version);
+        call.clear().mergeFrom(passed);
+      });
     }
   }
 
@@ -271,7 +270,7 @@ final class LeaderCalls implements AutoCloseable {
       if (decided == null) {
         sequences.end(sequence);
       } else {
-        var unused = decided.thenRun(() -> sequences.end(sequence));
+        var _ = decided.thenRun(() -> sequences.end(sequence));
       }
     }
   }

@@ -213,13 +213,12 @@ final class LockCalls implements AutoCloseable {
   /** For a caller that must not wait for a service that is away. */
   private void reportBriefly(InodeId file, long awaited) {
     CompletableFuture<Void> done = new CompletableFuture<>();
-    workers.executeUnlessClosed(
-        () -> {
-          report(file, awaited);
-          done.complete(null);
-        });
+    workers.executeUnlessClosed(() -> {
+      report(file, awaited);
+      done.complete(null);
+    });
     try {
-      boolean unused = workers.isClosed() || environment.await(done, PAUSE);
+      var _ = workers.isClosed() || environment.await(done, PAUSE);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
@@ -232,7 +231,7 @@ final class LockCalls implements AutoCloseable {
   /** If the caller has to give up, a worker goes on. */
   private void report(InodeId file, long awaited) {
     try {
-      boolean unused = send(file, awaited, false);
+      var _ = send(file, awaited, false);
     } catch (FsException e) {
       LOG.debug("The locks of inode {} are not reported: {}", file, e.getMessage());
       if (e.isOutcomeUnknown()) {
@@ -268,14 +267,13 @@ final class LockCalls implements AutoCloseable {
       return;
     }
     LockClaim claim = recall.getLockClaim();
-    workers.execute(
-        () -> {
-          if (claim.getAfterCloses()) {
-            claim.getInodesList().forEach(file -> awaitCloses.accept(new InodeId(file)));
-          }
-          responder.accept(
-              Reply.newBuilder().setClaimedLocks(state.claim(recall.getTerm(), claim)).build());
-        });
+    workers.execute(() -> {
+      if (claim.getAfterCloses()) {
+        claim.getInodesList().forEach(file -> awaitCloses.accept(new InodeId(file)));
+      }
+      responder.accept(
+          Reply.newBuilder().setClaimedLocks(state.claim(recall.getTerm(), claim)).build());
+    });
   }
 
   void onLeaseLost() {

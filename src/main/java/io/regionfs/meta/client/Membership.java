@@ -520,18 +520,17 @@ public final class Membership implements AutoCloseable {
     if (!learning.compareAndSet(false, true)) {
       return;
     }
-    learner.execute(
-        () -> {
-          try {
-            listener.quotas(quotas.getVersion(), quotas.getLimitsBytes());
-            quotasVersion = quotas.getVersion();
-            knowsQuotas = true;
-          } catch (FsException e) {
-            LOG.warn("What counts for quotas was not reported, trying again: {}", e.getMessage());
-          } finally {
-            learning.set(false);
-          }
-        });
+    learner.execute(() -> {
+      try {
+        listener.quotas(quotas.getVersion(), quotas.getLimitsBytes());
+        quotasVersion = quotas.getVersion();
+        knowsQuotas = true;
+      } catch (FsException e) {
+        LOG.warn("What counts for quotas was not reported, trying again: {}", e.getMessage());
+      } finally {
+        learning.set(false);
+      }
+    });
   }
 
   private Duration attempt() {
@@ -558,16 +557,14 @@ public final class Membership implements AutoCloseable {
     join(joined.getNode(), null);
     long lost = lostLeases.get();
     lostBeforeJoin = lost;
-    callbacks.execute(
-        () -> {
-          try {
-            returnDirectories();
-            var unused =
-                listener.leaseLost().thenRun(() -> reopenedAfter.accumulateAndGet(lost, Math::max));
-          } catch (RuntimeException e) {
-            LOG.error("Could not open again what was open before the lease ran out", e);
-          }
-        });
+    callbacks.execute(() -> {
+      try {
+        returnDirectories();
+        var _ = listener.leaseLost().thenRun(() -> reopenedAfter.accumulateAndGet(lost, Math::max));
+      } catch (RuntimeException e) {
+        LOG.error("Could not open again what was open before the lease ran out", e);
+      }
+    });
   }
 
   private void returnDirectories() {

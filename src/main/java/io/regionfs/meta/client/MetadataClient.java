@@ -161,7 +161,7 @@ public final class MetadataClient implements Metadata {
   @Override
   public void recall(InodeId directory) {
     // The caller's next lookup gets any refusal, too.
-    Reply unused = answer(Query.newBuilder().setAttributesOf(directory.value()).setRecalls(true));
+    var _ = answer(Query.newBuilder().setAttributesOf(directory.value()).setRecalls(true));
   }
 
   @Override
@@ -472,7 +472,7 @@ public final class MetadataClient implements Metadata {
     do {
       reply = ask(query);
       all.addAll(exports(reply));
-      query.setExportsAfter(all.isEmpty() ? 0 : all.get(all.size() - 1).inode().value());
+      query.setExportsAfter(all.isEmpty() ? 0 : all.getLast().inode().value());
     } while (reply.getExports().getMore());
     return all;
   }
@@ -822,7 +822,7 @@ public final class MetadataClient implements Metadata {
     List<ListedCache> all = new ArrayList<>();
     long after = 0;
     while (all.addAll(ask(Query.newBuilder().setCachesAfter(after)).getCaches().getCachesList())) {
-      after = all.get(all.size() - 1).getDirectory();
+      after = all.getLast().getDirectory();
     }
     return all;
   }

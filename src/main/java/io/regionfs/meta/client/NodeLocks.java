@@ -238,12 +238,11 @@ final class NodeLocks {
   /** Returns the files that had requests of an earlier process. */
   synchronized List<InodeId> withdrawInherited() {
     List<InodeId> changed = new ArrayList<>();
-    files.forEach(
-        (id, file) -> {
-          if (file.requests.values().removeIf(request -> request.inherited)) {
-            changed.add(id);
-          }
-        });
+    files.forEach((id, file) -> {
+      if (file.requests.values().removeIf(request -> request.inherited)) {
+        changed.add(id);
+      }
+    });
     return changed;
   }
 
@@ -251,17 +250,16 @@ final class NodeLocks {
   synchronized List<OwnLock> all() {
     long now = environment.nanos();
     List<OwnLock> all = new ArrayList<>();
-    files.forEach(
-        (id, file) -> {
-          for (Lock lock : file.held.all()) {
-            all.add(new OwnLock(id, lock, false, age(file.held.since(lock), now)));
-          }
-          for (Pending request : file.requests.values()) {
-            if (request.waits && !request.outcome.getDecided()) {
-              all.add(new OwnLock(id, request.lock, true, age(request.since, now)));
-            }
-          }
-        });
+    files.forEach((id, file) -> {
+      for (Lock lock : file.held.all()) {
+        all.add(new OwnLock(id, lock, false, age(file.held.since(lock), now)));
+      }
+      for (Pending request : file.requests.values()) {
+        if (request.waits && !request.outcome.getDecided()) {
+          all.add(new OwnLock(id, request.lock, true, age(request.since, now)));
+        }
+      }
+    });
     return all;
   }
 
@@ -413,12 +411,11 @@ final class NodeLocks {
   }
 
   void checkInvariants() {
-    files.forEach(
-        (id, file) -> {
-          assert !file.alone || membership != 0 : "no member grants the locks of inode " + id;
-          for (Lock lock : file.held.all()) {
-            assert file.held.conflicting(lock) == null : lock + " of inode " + id + " conflicts";
-          }
-        });
+    files.forEach((id, file) -> {
+      assert !file.alone || membership != 0 : "no member grants the locks of inode " + id;
+      for (Lock lock : file.held.all()) {
+        assert file.held.conflicting(lock) == null : lock + " of inode " + id + " conflicts";
+      }
+    });
   }
 }

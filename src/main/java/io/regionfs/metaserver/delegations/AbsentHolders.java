@@ -56,7 +56,7 @@ public final class AbsentHolders {
     due.keySet().retainAll(absent);
     long now = term.now();
     for (int node : absent) {
-      long left = due.computeIfAbsent(node, unused -> now + releaseAfter.toNanos()) - now;
+      long left = due.computeIfAbsent(node, _ -> now + releaseAfter.toNanos()) - now;
       boolean allowance = term.names().quotaHolders().hasAllowance(node);
       nextSweep.setWithin(left <= 0 || allowance ? pause : Duration.ofNanos(left));
       if (left <= 0) {

@@ -78,15 +78,14 @@ public final class AllowanceRecalls {
             entrants.unmeasured().entrySet(),
             file ->
                 allocatedBytes(calls, file.getKey(), file.getValue())
-                    .thenAccept(
-                        bytes -> {
-                          if (bytes > 0) {
-                            measured
-                                .addMeasuredBuilder()
-                                .setInode(file.getKey())
-                                .setAllocatedBytes(bytes);
-                          }
-                        }))
+                    .thenAccept(bytes -> {
+                      if (bytes > 0) {
+                        measured
+                            .addMeasuredBuilder()
+                            .setInode(file.getKey())
+                            .setAllocatedBytes(bytes);
+                      }
+                    }))
         .thenApply(done -> measured.build());
   }
 
@@ -107,12 +106,11 @@ public final class AllowanceRecalls {
         HomeCall.newBuilder().setInode(inode).setStat(Ping.getDefaultInstance()).build();
     return calls
         .call(host, Request.newBuilder().setHome(stat), ATTEMPT)
-        .thenCompose(
-            reply ->
-                reply.isPresent()
-                    ? CompletableFuture.completedFuture(
-                        reply.get().getHome().getStat().getAllocatedBytes())
-                    : term.pause(PAUSE).thenCompose(over -> allocatedBytes(calls, inode, host)));
+        .thenCompose(reply ->
+            reply.isPresent()
+                ? CompletableFuture.completedFuture(
+                    reply.get().getHome().getStat().getAllocatedBytes())
+                : term.pause(PAUSE).thenCompose(over -> allocatedBytes(calls, inode, host)));
   }
 
   /** Chooses the allowances that a node has to return. */
@@ -143,11 +141,10 @@ public final class AllowanceRecalls {
             .setAllowances(HostAllowanceList.newBuilder().addAllAllowances(wanted));
     return calls
         .call(node, Request.newBuilder().setRecall(recall), ATTEMPT)
-        .thenCompose(
-            reply ->
-                wanted.isEmpty() || reply.filter(AllowanceRecalls::isFinal).isPresent()
-                    ? CompletableFuture.completedFuture(false)
-                    : term.pause(PAUSE).thenApply(over -> true));
+        .thenCompose(reply ->
+            wanted.isEmpty() || reply.filter(AllowanceRecalls::isFinal).isPresent()
+                ? CompletableFuture.completedFuture(false)
+                : term.pause(PAUSE).thenApply(over -> true));
   }
 
   /** With ENOSPC, the log has no room for the return. */

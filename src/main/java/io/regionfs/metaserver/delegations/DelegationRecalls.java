@@ -226,9 +226,8 @@ public final class DelegationRecalls {
   }
 
   public void checkInvariants() {
-    awaited.forEach(
-        (inode, one) -> {
-          assert !one.outcome.isDone() : "calls for inode " + inode + " would get an old outcome";
-        });
+    awaited.forEach((inode, one) -> {
+      assert !one.outcome.isDone() : "calls for inode " + inode + " would get an old outcome";
+    });
   }
 }

@@ -54,13 +54,12 @@ public final class EndedExports {
     List<Long> files = sweeping ? List.of() : term.names().held().endedExports();
     if (!files.isEmpty()) {
       sweeping = true;
-      var unused =
+      var _ =
           term.forEach(files, file -> recallNamesOf(file).thenCompose(over -> endAgain(file)))
-              .whenComplete(
-                  (done, failure) -> {
-                    sweeping = false;
-                    nextSweep.setWithin(PAUSE);
-                  });
+              .whenComplete((done, failure) -> {
+                sweeping = false;
+                nextSweep.setWithin(PAUSE);
+              });
     }
   }
 

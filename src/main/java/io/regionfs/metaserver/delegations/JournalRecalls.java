@@ -93,23 +93,21 @@ public final class JournalRecalls {
     }
     next.put(holder, new Call());
     Recall.Builder message = Recall.newBuilder().setTerm(term.number()).addAllLooked(call.looked);
-    var unused =
+    var _ =
         Term.attempt(() -> calls.call(holder, Request.newBuilder().setRecall(message), ATTEMPT))
             // The holder may have sent its journal to a later leader.
-            .thenCompose(
-                answer ->
-                    proposals
-                        .barrier()
-                        .thenApply(passed -> answer.map(Reply::getSentJournal).orElse(0L)))
-            .whenComplete(
-                (journal, failure) -> {
-                  send(calls, holder);
-                  if (failure != null) {
-                    call.sent.completeExceptionally(Proposals.cause(failure));
-                  } else {
-                    call.sent.complete(
-                        term.names().inodes().delegations().isJournalOf(holder, journal));
-                  }
-                });
+            .thenCompose(answer ->
+                proposals
+                    .barrier()
+                    .thenApply(passed -> answer.map(Reply::getSentJournal).orElse(0L)))
+            .whenComplete((journal, failure) -> {
+              send(calls, holder);
+              if (failure != null) {
+                call.sent.completeExceptionally(Proposals.cause(failure));
+              } else {
+                call.sent.complete(
+                    term.names().inodes().delegations().isJournalOf(holder, journal));
+              }
+            });
   }
 }

@@ -98,17 +98,16 @@ final class EvictionSweeper implements Passes.Work {
     pauseMillis = LONGEST_PAUSE_MILLIS;
     EvictionSweep sweep = new EvictionSweep(term.names(), index, clock.getAsLong(), this::isLost);
     return term.repeat(() -> step(sweep))
-        .thenCompose(
-            walked -> {
-              sweeps.restFor(BUSY_FACTOR * walkNanos);
-              long ttl = Math.min(pauseMillis / MILLIS_PER_TTL_SECOND, sweep.shortestTtlSeconds());
-              pauseMillis =
-                  Math.max(
-                      ttl * MILLIS_PER_TTL_SECOND,
-                      IDLE_FACTOR * TimeUnit.NANOSECONDS.toMillis(walkNanos));
+        .thenCompose(walked -> {
+          sweeps.restFor(BUSY_FACTOR * walkNanos);
+          long ttl = Math.min(pauseMillis / MILLIS_PER_TTL_SECOND, sweep.shortestTtlSeconds());
+          pauseMillis =
+              Math.max(
+                  ttl * MILLIS_PER_TTL_SECOND,
+                  IDLE_FACTOR * TimeUnit.NANOSECONDS.toMillis(walkNanos));
 
-              return remove(sweep);
-            });
+          return remove(sweep);
+        });
   }
 
   /** Yields whether files are left. */
@@ -125,19 +124,17 @@ final class EvictionSweeper implements Passes.Work {
     sweep.lost().forEach(victim -> vanished.add(victim.getInode()));
     return evictor
         .evict(EvictReason.EVICT_REASON_LOST, sweep.lost(), 0)
-        .thenCompose(
-            lost -> {
-              if (!lost.isEmpty()) {
-                LOG.info("{} files of lost hosts were evicted", lost.size());
-              }
-              return evictor.evict(EvictReason.EVICT_REASON_AGE, sweep.expired(), 0);
-            })
-        .thenRun(
-            () -> {
-              vanished.removeIf(this::isGone);
-              missing.keySet().removeIf(this::isGone);
-              restorableUntil.keySet().removeIf(this::isGone);
-            });
+        .thenCompose(lost -> {
+          if (!lost.isEmpty()) {
+            LOG.info("{} files of lost hosts were evicted", lost.size());
+          }
+          return evictor.evict(EvictReason.EVICT_REASON_AGE, sweep.expired(), 0);
+        })
+        .thenRun(() -> {
+          vanished.removeIf(this::isGone);
+          missing.keySet().removeIf(this::isGone);
+          restorableUntil.keySet().removeIf(this::isGone);
+        });
   }
 
   private boolean isGone(long file) {

@@ -187,11 +187,10 @@ public final class Evictions {
 
   private boolean findNextHomes() {
     HostRoom.Pool pool = hosts.pool();
-    return choose(
-        choice -> {
-          hosts.update(pool, choice);
-          return false;
-        });
+    return choose(choice -> {
+      hosts.update(pool, choice);
+      return false;
+    });
   }
 
   public Reply list() {
@@ -254,16 +253,15 @@ public final class Evictions {
       return waits ? notYet() : result(room.build());
     }
     return evict(chosen, plan.host())
-        .thenCompose(
-            any -> {
-              if (!any) {
-                return evictAtHost(ask, choicesLeft - 1);
-              }
-              boolean unused = findNextHomes();
-              relievedAt.put(plan.host(), term.now());
-              chosenHostAt = HostRoom.isForNamedHost(ask) ? chosenHostAt : term.now();
-              return result(room.setMade(true).build());
-            });
+        .thenCompose(any -> {
+          if (!any) {
+            return evictAtHost(ask, choicesLeft - 1);
+          }
+          var _ = findNextHomes();
+          relievedAt.put(plan.host(), term.now());
+          chosenHostAt = HostRoom.isForNamedHost(ask) ? chosenHostAt : term.now();
+          return result(room.setMade(true).build());
+        });
   }
 
   /** Completes with true if the quotas have room for the command now, perhaps by eviction. */
@@ -341,21 +339,19 @@ public final class Evictions {
   private <T> CompletableFuture<T> attempts(
       Supplier<CompletableFuture<Optional<T>>> task, T otherwise) {
     return attemptsUntil(term.now() + PATIENCE_NANOS, task)
-        .thenCompose(
-            value ->
-                value.isEmpty() && assumed.mayExist()
-                    ? assumed.ended().thenCompose(ended -> attempts(task, otherwise))
-                    : CompletableFuture.completedFuture(value.orElse(otherwise)));
+        .thenCompose(value ->
+            value.isEmpty() && assumed.mayExist()
+                ? assumed.ended().thenCompose(ended -> attempts(task, otherwise))
+                : CompletableFuture.completedFuture(value.orElse(otherwise)));
   }
 
   private <T> CompletableFuture<Optional<T>> attemptsUntil(
       long deadline, Supplier<CompletableFuture<Optional<T>>> task) {
     return enqueue(task)
-        .thenCompose(
-            value ->
-                value.isEmpty() && term.now() - deadline < 0
-                    ? term.pause(PAUSE).thenCompose(over -> attemptsUntil(deadline, task))
-                    : CompletableFuture.completedFuture(value));
+        .thenCompose(value ->
+            value.isEmpty() && term.now() - deadline < 0
+                ? term.pause(PAUSE).thenCompose(over -> attemptsUntil(deadline, task))
+                : CompletableFuture.completedFuture(value));
   }
 
   /** Work that nobody waits for. It is left out while the last of its kind runs or rests. */
@@ -371,16 +367,15 @@ public final class Evictions {
         return;
       }
       running = true;
-      var unused =
+      var _ =
           enqueue(task)
-              .whenComplete(
-                  (again, failure) -> {
-                    if (failure != null) {
-                      LOG.debug("Nothing was evicted ahead", failure);
-                    }
-                    restsUntil = term.now() + (failure == null && again ? 0 : REST_NANOS);
-                    running = false;
-                  });
+              .whenComplete((again, failure) -> {
+                if (failure != null) {
+                  LOG.debug("Nothing was evicted ahead", failure);
+                }
+                restsUntil = term.now() + (failure == null && again ? 0 : REST_NANOS);
+                running = false;
+              });
     }
   }
 }

@@ -140,12 +140,11 @@ final class Evictor {
   }
 
   private CompletableFuture<Void> drop(Map<Integer, List<Long>> byHost, int awaited) {
-    byHost.forEach(
-        (host, files) -> {
-          if (host != awaited) {
-            var unused = drop(host, files);
-          }
-        });
+    byHost.forEach((host, files) -> {
+      if (host != awaited) {
+        var _ = drop(host, files);
+      }
+    });
     return drop(awaited, byHost.getOrDefault(awaited, List.of()));
   }
 

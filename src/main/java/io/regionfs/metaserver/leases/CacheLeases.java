@@ -238,13 +238,11 @@ public final class CacheLeases {
     }
     return journals
         .recall(held.holder, held.inodes)
-        .thenCompose(
-            sent ->
-                sent
-                    ? answer(
-                        request, Stream.concat(heard.stream(), Stream.of(held.holder)).toList())
-                    : delegations.afterReturn(
-                        request.getNode(), held.inodes, () -> answer(request, heard)));
+        .thenCompose(sent ->
+            sent
+                ? answer(request, Stream.concat(heard.stream(), Stream.of(held.holder)).toList())
+                : delegations.afterReturn(
+                    request.getNode(), held.inodes, () -> answer(request, heard)));
   }
 
   /** Inodes of a query that their holder may have changed. */

@@ -113,7 +113,7 @@ final class Outbox {
     }
     Recall.Builder message = Recall.newBuilder().setTerm(context.term.number());
     sentTimesLast = !accessed.isEmpty() && !(recalls && sentTimesLast);
-    var unused =
+    var _ =
         Term.attempt(() -> sentTimesLast ? sendTimes(message) : sendRecalls(message))
             .whenComplete(this::onOutcome);
   }
@@ -128,11 +128,10 @@ final class Outbox {
       }
     }
     return call(message)
-        .thenApply(
-            answer -> {
-              accessed.addAll(answer.isPresent() ? List.of() : inodes);
-              return answer.isPresent();
-            });
+        .thenApply(answer -> {
+          accessed.addAll(answer.isPresent() ? List.of() : inodes);
+          return answer.isPresent();
+        });
   }
 
   private CompletableFuture<Boolean> sendRecalls(Recall.Builder message) {
@@ -146,11 +145,10 @@ final class Outbox {
     List<Long> inodes = holder.nextRecall();
     long start = context.term.now();
     return call(message.addAllInodes(inodes).setAll(inodes.isEmpty()))
-        .thenApply(
-            answer -> {
-              answer.ifPresent(reply -> onLeasesDropped(holder, reply, start));
-              return answer.isPresent();
-            });
+        .thenApply(answer -> {
+          answer.ifPresent(reply -> onLeasesDropped(holder, reply, start));
+          return answer.isPresent();
+        });
   }
 
   /** One message says of all its directories whether others need them. */

@@ -73,10 +73,9 @@ final class RangeLeases {
 
   LongStream inodes() {
     return ranges.entrySet().stream()
-        .flatMapToLong(
-            range ->
-                range.getValue().granted.stream()
-                    .mapToLong(bit -> (range.getKey() << RANGE_BITS) + bit));
+        .flatMapToLong(range ->
+            range.getValue().granted.stream()
+                .mapToLong(bit -> (range.getKey() << RANGE_BITS) + bit));
   }
 
   void removeHolder(int holder) {

@@ -410,15 +410,13 @@ final class RecallTracker {
   }
 
   void checkInvariants() {
-    byNode.forEach(
-        (node, holder) -> {
-          assert !holder.isEnded() && byNumber.get(holder.number()) == holder
-              : "node " + node + " gets grants that nobody would recall";
-        });
-    latest.forEach(
-        (inode, hold) -> {
-          assert hold.isWaiting() : "inode " + inode + " is held back by a change that has ended";
-        });
+    byNode.forEach((node, holder) -> {
+      assert !holder.isEnded() && byNumber.get(holder.number()) == holder
+          : "node " + node + " gets grants that nobody would recall";
+    });
+    latest.forEach((inode, hold) -> {
+      assert hold.isWaiting() : "inode " + inode + " is held back by a change that has ended";
+    });
     boolean awaited = false;
     for (LeaseHolder holder : byNumber.values()) {
       holder.checkInvariants();

@@ -13,6 +13,7 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -159,7 +160,7 @@ public final class UnloggedOpens {
         inodes.addAll(fence.request.getForgottenList());
       }
     }
-    return inodes;
+    return Collections.unmodifiableSet(inodes);
   }
 
   /** Whether the node can have files open of which the service does not know. */
@@ -203,6 +204,6 @@ public final class UnloggedOpens {
     for (int i = 0; i < Math.min(kept.size(), MOST_AT_ONCE); i++) {
       files.add(kept.get((first + i) % kept.size()));
     }
-    return files;
+    return List.copyOf(files);
   }
 }

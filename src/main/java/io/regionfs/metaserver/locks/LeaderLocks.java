@@ -321,14 +321,13 @@ public final class LeaderLocks {
         && ask.queue.holders.containsKey(node)
         && ask.probed.add(node)) {
       ask.probing = true;
-      var unused =
+      var _ =
           claims
               .ask(node, LockClaim.newBuilder().addInodes(ask.queue.file).setAfterCloses(true))
-              .thenRun(
-                  () -> {
-                    ask.probing = false;
-                    settle(ask.queue);
-                  });
+              .thenRun(() -> {
+                ask.probing = false;
+                settle(ask.queue);
+              });
     }
     return ask.probing;
   }
@@ -388,7 +387,7 @@ public final class LeaderLocks {
       return;
     }
     holder.marking = true;
-    var unused =
+    var _ =
         marks
             .add(newMark(queue, holder))
             .whenComplete((reply, failure) -> onMarked(queue, holder, reply));

@@ -53,26 +53,23 @@ final class LockAnswers {
     heldCalls.merge(holder.node, 1, Integer::sum);
     CompletableFuture<Void> due = ask.decided.copy();
     Environment.Timer timer = term.schedule(LONGEST_HOLD, () -> due.complete(null));
-    return due.thenCompose(
-        over -> {
-          timer.cancel();
-          heldCalls.computeIfPresent(holder.node, (node, count) -> count == 1 ? null : count - 1);
-          return answerNow(queue, holder, call.getConfirmed());
-        });
+    return due.thenCompose(over -> {
+      timer.cancel();
+      heldCalls.computeIfPresent(holder.node, (node, count) -> count == 1 ? null : count - 1);
+      return answerNow(queue, holder, call.getConfirmed());
+    });
   }
 
   /** Calls the node, unless an answer of the present event has the outcome. */
   void onDecided(Ask ask, Holder holder) {
-    term.execute(
-        () -> {
-          if (!ask.answered) {
-            var unused =
-                answerNow(ask.queue, holder, false)
-                    .thenAccept(
-                        answer ->
-                            nodes.tell(holder.node, Recall.newBuilder().setLockAnswer(answer)));
-          }
-        });
+    term.execute(() -> {
+      if (!ask.answered) {
+        var _ =
+            answerNow(ask.queue, holder, false)
+                .thenAccept(
+                    answer -> nodes.tell(holder.node, Recall.newBuilder().setLockAnswer(answer)));
+      }
+    });
   }
 
   private CompletableFuture<LockAnswer> answerNow(

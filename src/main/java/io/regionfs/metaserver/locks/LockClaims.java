@@ -72,24 +72,22 @@ final class LockClaims {
       due.remove(node);
       return;
     }
-    var unused =
+    var _ =
         ask(node, claim)
-            .thenAccept(
-                answered ->
-                    term.schedule(answered ? Duration.ZERO : PAUSE, () -> askAgain(node, files)));
+            .thenAccept(answered ->
+                term.schedule(answered ? Duration.ZERO : PAUSE, () -> askAgain(node, files)));
   }
 
   /** Until a node has claimed a file's locks, the loss of its host would delay those of others. */
   void askForUnused(int node, List<Long> files) {
     int count = Math.min(files.size(), MOST_FILES);
-    var unused =
+    var _ =
         ask(node, LockClaim.newBuilder().setIfUnused(true).addAllInodes(files.subList(0, count)))
-            .thenAccept(
-                answered -> {
-                  if (answered && count < files.size()) {
-                    askForUnused(node, files.subList(count, files.size()));
-                  }
-                });
+            .thenAccept(answered -> {
+              if (answered && count < files.size()) {
+                askForUnused(node, files.subList(count, files.size()));
+              }
+            });
   }
 
   /** Asks once. Completes in a later event, with whether the node has answered. */
@@ -104,7 +102,7 @@ final class LockClaims {
 
   /** Calls once. A node that waits for a lock also asks by itself. */
   void tell(int node, Recall.Builder message) {
-    var unused = call(node, message);
+    var _ = call(node, message);
   }
 
   private CompletableFuture<Optional<Reply>> call(int node, Recall.Builder message) {

@@ -44,25 +44,22 @@ final class MarkCommands {
   CompletableFuture<Reply> add(LockMark mark) {
     return CompletableFuture.completedFuture(mark)
         .thenComposeAsync(this::propose, term)
-        .exceptionallyCompose(
-            failure ->
-                Proposals.cause(failure) instanceof LogFullException full
-                    ? CompletableFuture.completedFuture(
-                        FixedReplies.refusal(
-                            Errno.ENOSPC, "no change is taken: " + full.getMessage()))
-                    : CompletableFuture.failedFuture(failure));
+        .exceptionallyCompose(failure ->
+            Proposals.cause(failure) instanceof LogFullException full
+                ? CompletableFuture.completedFuture(
+                    FixedReplies.refusal(Errno.ENOSPC, "no change is taken: " + full.getMessage()))
+                : CompletableFuture.failedFuture(failure));
   }
 
   /** A file that is delegated to another node comes back first, with that node's mark. */
   private CompletableFuture<Reply> propose(LockMark mark) {
     return proposals
         .propose(Operation.newBuilder().setAddLockMark(mark).build())
-        .thenCompose(
-            reply ->
-                reply.getDelegatedCount() == 0
-                    ? CompletableFuture.completedFuture(reply)
-                    : delegations.afterReturn(
-                        mark.getNode(), reply.getDelegatedList(), () -> propose(mark)));
+        .thenCompose(reply ->
+            reply.getDelegatedCount() == 0
+                ? CompletableFuture.completedFuture(reply)
+                : delegations.afterReturn(
+                    mark.getNode(), reply.getDelegatedList(), () -> propose(mark)));
   }
 
   /** Tries once. */

@@ -108,18 +108,17 @@ final class NodeAdmission {
       return refusal(Errno.EPERM, copied(holder.identity));
     }
     return isVacant(holder, joining, copy ? PROBE_FOR_COPY : PROBE)
-        .thenCompose(
-            vacant -> {
-              if (copy && !vacant) {
-                return refusal(Errno.EPERM, copied(holder.identity));
-              }
-              if (!holder.living) {
-                return propose.apply(joining);
-              }
-              return vacant && isSilent(holder)
-                  ? replace(holder, replacing, propose)
-                  : refusal(Errno.EBUSY, Nodes.stillMember(holder.identity));
-            });
+        .thenCompose(vacant -> {
+          if (copy && !vacant) {
+            return refusal(Errno.EPERM, copied(holder.identity));
+          }
+          if (!holder.living) {
+            return propose.apply(joining);
+          }
+          return vacant && isSilent(holder)
+              ? replace(holder, replacing, propose)
+              : refusal(Errno.EBUSY, Nodes.stillMember(holder.identity));
+        });
   }
 
   /**
@@ -145,11 +144,8 @@ final class NodeAdmission {
     for (int host : othersWithMemory(holder)) {
       fenced = fenced.thenCombine(nodes.introduce(process, host, PROBE), Boolean::logicalAnd);
     }
-    return fenced.thenCompose(
-        all ->
-            all
-                ? propose.apply(joining)
-                : refusal(Errno.EBUSY, Nodes.stillMember(holder.identity)));
+    return fenced.thenCompose(all ->
+        all ? propose.apply(joining) : refusal(Errno.EBUSY, Nodes.stillMember(holder.identity)));
   }
 
   private boolean hasLocks(Holder holder) {

@@ -115,13 +115,9 @@ public final class NodeMembership {
     Duration waited = Duration.ofMillis(call.getWaitedMillis());
     return proposals
         .barrier()
-        .thenCompose(
-            passed ->
-                admission.admit(
-                    call.getJoin(),
-                    request.getSequence(),
-                    waited,
-                    admitted -> add(request, admitted)));
+        .thenCompose(passed ->
+            admission.admit(
+                call.getJoin(), request.getSequence(), waited, admitted -> add(request, admitted)));
   }
 
   private CompletableFuture<Reply> add(Request request, AddNode identity) {
@@ -129,17 +125,16 @@ public final class NodeMembership {
     boolean isNew = names.nodes().withKey(identity.getKey()) == null;
     return proposals
         .propose(request, operation)
-        .thenCompose(
-            reply -> {
-              if (!reply.hasJoined()) {
-                return CompletableFuture.completedFuture(reply);
-              }
-              int node = reply.getJoined().getNode();
-              if (isNew) {
-                failedStarts.onAdded(node);
-              }
-              return sole.makeWayFor(node).thenApply(made -> joined(reply));
-            });
+        .thenCompose(reply -> {
+          if (!reply.hasJoined()) {
+            return CompletableFuture.completedFuture(reply);
+          }
+          int node = reply.getJoined().getNode();
+          if (isNew) {
+            failedStarts.onAdded(node);
+          }
+          return sole.makeWayFor(node).thenApply(made -> joined(reply));
+        });
   }
 
   private Reply joined(Reply reply) {
@@ -291,7 +286,7 @@ public final class NodeMembership {
   public void expireSilent(int node) {
     LOG.warn("Node {} was silent for {}: its opens end", node, leases.length());
     failedStarts.onEnded(node);
-    var unused = expire(node, false).whenComplete((reply, failure) -> reportFailure(node, failure));
+    var _ = expire(node, false).whenComplete((reply, failure) -> reportFailure(node, failure));
   }
 
   private void reportFailure(int node, @Nullable Throwable failure) {
@@ -360,7 +355,7 @@ public final class NodeMembership {
       infos.add(withLoad(member));
     }
     infos.sort(
-        Comparator.comparing(NodeInfo::getAlive).thenComparing(NodeInfo::getNode).reversed());
+        Comparator.comparing(NodeInfo::getAlive).thenComparingInt(NodeInfo::getNode).reversed());
     NodeList.Builder list = NodeList.newBuilder();
     int bytes = 0;
     int count = 0;
@@ -373,7 +368,7 @@ public final class NodeMembership {
       count++;
     }
     infos.subList(0, count).stream()
-        .sorted(Comparator.comparing(NodeInfo::getNode))
+        .sorted(Comparator.comparingInt(NodeInfo::getNode))
         .forEach(list::addNodes);
     return Reply.newBuilder().setNodes(list).build();
   }

@@ -176,19 +176,18 @@ public final class OrphanReconciler implements Passes.Work {
   /** The pass does not wait for the answer: the command brings another one. */
   private void probe(Nodes.Member writer) {
     Operation end = Operation.newBuilder().setEndLapsedWrites(writer.endOfLapsedWrites()).build();
-    var unused =
+    var _ =
         nodes
             .nobodyListens(writer.identity(), ATTEMPT)
-            .thenAccept(
-                ended -> {
-                  if (ended) {
-                    proposals.proposeUnanswered(end);
-                    if (writer.identity().getProgram()) {
-                      proposals.proposeUnanswered(
-                          Operation.newBuilder().setForgetNode(writer.id()).build());
-                    }
-                  }
-                });
+            .thenAccept(ended -> {
+              if (ended) {
+                proposals.proposeUnanswered(end);
+                if (writer.identity().getProgram()) {
+                  proposals.proposeUnanswered(
+                      Operation.newBuilder().setForgetNode(writer.id()).build());
+                }
+              }
+            });
   }
 
   /** Yields whether inodes are left. */
@@ -196,11 +195,10 @@ public final class OrphanReconciler implements Passes.Work {
     List<Unsettled> files = term.names().unsettled(nextInode, SLICE);
     nextInode += SLICE;
     return term.forEach(files, this::settle)
-        .thenCompose(
-            done ->
-                nextInode > last
-                    ? CompletableFuture.completedFuture(false)
-                    : term.pause(Duration.ZERO).thenApply(over -> true));
+        .thenCompose(done ->
+            nextInode > last
+                ? CompletableFuture.completedFuture(false)
+                : term.pause(Duration.ZERO).thenApply(over -> true));
   }
 
   @Override
@@ -237,17 +235,15 @@ public final class OrphanReconciler implements Passes.Work {
             .toList();
     return stat(file.home(), known)
         .thenApply(reply -> reply.flatMap(one -> firstPart(one, known)))
-        .thenCompose(
-            first ->
-                term.forEach(
-                        first.isPresent() ? otherHosts : List.of(),
-                        host -> stat(host, known).thenAccept(one -> one.ifPresent(others::add)))
-                    .thenRun(
-                        () -> {
-                          if (first.isPresent() && others.size() == otherHosts.size()) {
-                            propose(file, first.get(), others);
-                          }
-                        }));
+        .thenCompose(first ->
+            term.forEach(
+                    first.isPresent() ? otherHosts : List.of(),
+                    host -> stat(host, known).thenAccept(one -> one.ifPresent(others::add)))
+                .thenRun(() -> {
+                  if (first.isPresent() && others.size() == otherHosts.size()) {
+                    propose(file, first.get(), others);
+                  }
+                }));
   }
 
   /** Empty if the host cannot tell now. */
@@ -262,13 +258,12 @@ public final class OrphanReconciler implements Passes.Work {
             .setMaybeUnwritten(file.getSize() == 0 && file.getCopiesCount() == 0);
     return nodes
         .call(host, Request.newBuilder().setHome(stat), ATTEMPT)
-        .thenApply(
-            reply -> {
-              if (reply.isEmpty()) {
-                silent.add(host);
-              }
-              return reply;
-            });
+        .thenApply(reply -> {
+          if (reply.isEmpty()) {
+            silent.add(host);
+          }
+          return reply;
+        });
   }
 
   /** What the home has said; empty if the file cannot be settled by that. */

@@ -37,13 +37,12 @@ final class SoleNode {
     }
     return journals
         .recallAllOf(sole)
-        .thenCompose(
-            sent -> {
-              told = 0;
-              return reserving() == 0
-                  ? CompletableFuture.completedFuture(null)
-                  : term.pause(PAUSE).thenCompose(over -> makeWayFor(joining));
-            });
+        .thenCompose(sent -> {
+          told = 0;
+          return reserving() == 0
+              ? CompletableFuture.completedFuture(null)
+              : term.pause(PAUSE).thenCompose(over -> makeWayFor(joining));
+        });
   }
 
   private int reserving() {

@@ -69,15 +69,14 @@ public final class Upgrade {
   }
 
   private void lookAgainAfter(CompletableFuture<Reply> attempt) {
-    var unused =
-        attempt.whenComplete(
-            (reply, failure) -> {
-              if (isComplete()) {
-                LOG.info("The cluster works as {}", ClusterVersion.name(names.clusterVersion()));
-              } else {
-                nextLook.setWithin(PERIOD);
-              }
-            });
+    var _ =
+        attempt.whenComplete((reply, failure) -> {
+          if (isComplete()) {
+            LOG.info("The cluster works as {}", ClusterVersion.name(names.clusterVersion()));
+          } else {
+            nextLook.setWithin(PERIOD);
+          }
+        });
   }
 
   private CompletableFuture<Reply> raiseUnlessHeldBack(Map<Integer, OptionalInt> answers) {
@@ -95,14 +94,13 @@ public final class Upgrade {
       return List.of();
     }
     List<String> older = new ArrayList<>();
-    lastAnswers.forEach(
-        (replica, release) -> {
-          if (release.isEmpty()) {
-            older.add("replica " + replica + " (does not answer)");
-          } else if (release.getAsInt() < ClusterVersion.LATEST) {
-            older.add(described("replica " + replica, release.getAsInt()));
-          }
-        });
+    lastAnswers.forEach((replica, release) -> {
+      if (release.isEmpty()) {
+        older.add("replica " + replica + " (does not answer)");
+      } else if (release.getAsInt() < ClusterVersion.LATEST) {
+        older.add(described("replica " + replica, release.getAsInt()));
+      }
+    });
     for (Nodes.Member member : names.nodes().all()) {
       AddNode node = member.identity();
       int release = ClusterVersion.releaseOf(node);
@@ -111,7 +109,7 @@ public final class Upgrade {
       }
     }
     if (older.size() <= MOST_NAMED) {
-      return older;
+      return List.copyOf(older);
     }
     String rest = older.size() - MOST_NAMED + " more";
     return Stream.concat(older.stream().limit(MOST_NAMED), Stream.of(rest)).toList();
@@ -165,16 +163,13 @@ public final class Upgrade {
   public CompletableFuture<@Nullable Reply> refusalOfUnnumbered(int replica) {
     return voters
         .ask()
-        .thenApply(
-            answers -> {
-              int release =
-                  answers
-                      .getOrDefault(replica, OptionalInt.empty())
-                      .orElse(ClusterVersion.UNNUMBERED);
-              int version = names.clusterVersion();
-              return release >= version
-                  ? null
-                  : FixedReplies.refusal(Errno.EINVAL, ClusterVersion.refusal(version, release));
-            });
+        .thenApply(answers -> {
+          int release =
+              answers.getOrDefault(replica, OptionalInt.empty()).orElse(ClusterVersion.UNNUMBERED);
+          int version = names.clusterVersion();
+          return release >= version
+              ? null
+              : FixedReplies.refusal(Errno.EINVAL, ClusterVersion.refusal(version, release));
+        });
   }
 }

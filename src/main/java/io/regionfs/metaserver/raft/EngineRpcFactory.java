@@ -46,14 +46,13 @@ public final class EngineRpcFactory extends BoltRaftRpcFactory {
     }
     LogRefusals refusals = new LogRefusals();
     ChannelGates gates =
-        new ChannelGates(
-            () -> {
-              HeldWrites held = new HeldWrites();
-              ClientGate gate = new ClientGate(node.secret(), held, refusals);
-              return node.encryption() == null
-                  ? List.of(gate, held)
-                  : List.of(new TlsClientGate(refusals), tls(node.encryption()), gate, held);
-            });
+        new ChannelGates(() -> {
+          HeldWrites held = new HeldWrites();
+          ClientGate gate = new ClientGate(node.secret(), held, refusals);
+          return node.encryption() == null
+              ? List.of(gate, held)
+              : List.of(new TlsClientGate(refusals), tls(node.encryption()), gate, held);
+        });
     return client ->
         ((BoltRpcClient) client)
             .getRpcClient()
@@ -82,13 +81,12 @@ public final class EngineRpcFactory extends BoltRaftRpcFactory {
           .getServer()
           .option(
               BoltServerOption.EXTENDED_NETTY_CHANNEL_HANDLER,
-              new ChannelGates(
-                  () -> {
-                    ServerGate gate = new ServerGate(proof, waiting);
-                    return encryption == null
-                        ? List.of(gate)
-                        : List.of(new TlsServerGate(encryption, proof), gate);
-                  }));
+              new ChannelGates(() -> {
+                ServerGate gate = new ServerGate(proof, waiting);
+                return encryption == null
+                    ? List.of(gate)
+                    : List.of(new TlsServerGate(encryption, proof), gate);
+              }));
     }
   }
 

@@ -268,8 +268,7 @@ final class EngineSupervisor implements LogStateMachine.Events {
             workers.execute(work);
           }
         };
-    var unused =
-        watch.scheduleWithFixedDelay(start, WATCH_MILLIS, CHORE_MILLIS, TimeUnit.MILLISECONDS);
+    var _ = watch.scheduleWithFixedDelay(start, WATCH_MILLIS, CHORE_MILLIS, TimeUnit.MILLISECONDS);
   }
 
   @GuardedBy("this")

@@ -88,8 +88,8 @@ final class EngineThreads {
     ThreadPoolsFactory.registerThreadPool(group, new ForwardingPool());
     // Below its size, a pool starts a thread for each task.
     for (int i = 0; i < CLOSURE_THREADS; i++) {
-      var unused = ThreadPoolsFactory.runClosureInThread(group, (InternalClosure) status -> {});
-      unused = RpcUtils.runInThread(() -> {});
+      var _ = ThreadPoolsFactory.runClosureInThread(group, (InternalClosure) status -> {});
+      var _ = RpcUtils.runInThread(() -> {});
     }
     RaftTimerFactory shared = NodeImpl.TIMER_FACTORY;
     for (Timer timer :
@@ -119,7 +119,7 @@ final class EngineThreads {
 
   /** The timer of heartbeats, which a follower does not use. */
   static void startTimer(NodeImpl node) {
-    var unused = node.getTimerManager().schedule(() -> {}, 0, TimeUnit.SECONDS);
+    var _ = node.getTimerManager().schedule(() -> {}, 0, TimeUnit.SECONDS);
   }
 
   /** If this timer fails to start, all later calls to other replicas wait for it. */

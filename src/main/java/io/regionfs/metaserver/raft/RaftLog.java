@@ -119,13 +119,12 @@ public final class RaftLog implements ReplicatedLog, ReplicaGroup {
     }
     return barriers
         .pass()
-        .thenAccept(
-            passed -> {
-              // The engine may have asked a new leader instead.
-              if (!leaders.known().equals(before)) {
-                throw new NotLeading("does not lead any more: " + leaders.known());
-              }
-            });
+        .thenAccept(passed -> {
+          // The engine may have asked a new leader instead.
+          if (!leaders.known().equals(before)) {
+            throw new NotLeading("does not lead any more: " + leaders.known());
+          }
+        });
   }
 
   @Override

@@ -93,7 +93,7 @@ final class ReadBarriers {
 
   @GuardedBy("this")
   private void setTimer(Duration delay) {
-    var unused = environment.schedule(delay, this::onTimer);
+    var _ = environment.schedule(delay, this::onTimer);
     timerSet = true;
   }
 

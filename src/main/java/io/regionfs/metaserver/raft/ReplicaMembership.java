@@ -121,59 +121,56 @@ final class ReplicaMembership {
   private void tryToAdd(
       int id, String address, PeerId added, long deadline, CompletableFuture<Void> outcome) {
     addOnce(id, address, added)
-        .whenComplete(
-            (nothing, failure) -> {
-              if (failure == null) {
-                outcome.complete(null);
-              } else if (failure instanceof NotCaughtUp && System.nanoTime() - deadline < 0) {
-                try {
-                  long pause = options.electionTimeout().toMillis();
-                  Runnable again = () -> tryToAdd(id, address, added, deadline, outcome);
-                  supervisor.watch().schedule(again, pause, TimeUnit.MILLISECONDS);
-                } catch (RejectedExecutionException e) {
-                  outcome.completeExceptionally(new IOException("the log was closed", e));
-                }
-              } else {
-                outcome.completeExceptionally(failure);
-              }
-            });
+        .whenComplete((nothing, failure) -> {
+          if (failure == null) {
+            outcome.complete(null);
+          } else if (failure instanceof NotCaughtUp && System.nanoTime() - deadline < 0) {
+            try {
+              long pause = options.electionTimeout().toMillis();
+              Runnable again = () -> tryToAdd(id, address, added, deadline, outcome);
+              supervisor.watch().schedule(again, pause, TimeUnit.MILLISECONDS);
+            } catch (RejectedExecutionException e) {
+              outcome.completeExceptionally(new IOException("the log was closed", e));
+            }
+          } else {
+            outcome.completeExceptionally(failure);
+          }
+        });
   }
 
   private CompletableFuture<Void> addOnce(int id, String address, PeerId added) {
-    return change(
-        (engine, done) -> {
-          checkMayAdd(id);
-          for (PeerId voter : voters(engine)) {
-            if (PeerNames.id(voter) == id) {
-              throw new IllegalArgumentException("there is a replica " + id + " already");
-            }
-            if (voter.getEndpoint().equals(added.getEndpoint())) {
-              throw new IllegalArgumentException(
-                  "replica " + PeerNames.id(voter) + " has the address " + address);
-            }
-          }
-          supervisor.groupMayGrow();
-          engine.node().addPeer(added, status -> done.run(explained(status, id, address)));
-        });
+    return change((engine, done) -> {
+      checkMayAdd(id);
+      for (PeerId voter : voters(engine)) {
+        if (PeerNames.id(voter) == id) {
+          throw new IllegalArgumentException("there is a replica " + id + " already");
+        }
+        if (voter.getEndpoint().equals(added.getEndpoint())) {
+          throw new IllegalArgumentException(
+              "replica " + PeerNames.id(voter) + " has the address " + address);
+        }
+      }
+      supervisor.groupMayGrow();
+      engine.node().addPeer(added, status -> done.run(explained(status, id, address)));
+    });
   }
 
   CompletableFuture<Void> replace(int id, String address) {
-    return change(
-        (engine, done) -> {
-          checkMayAdd(id);
-          PeerId successor = peer(id, address);
-          List<PeerId> next = new ArrayList<>(voters(engine));
-          next.removeIf(voter -> voter.getEndpoint().equals(successor.getEndpoint()));
-          if (next.stream().anyMatch(voter -> PeerNames.id(voter) == id)) {
-            throw new IllegalArgumentException("there is a replica " + id + " already");
-          }
-          next.add(successor);
-          if (voters(engine).contains(successor)) {
-            next = voters(engine); // in the same order, or the engine would see a change
-          }
-          supervisor.groupMayGrow();
-          engine.node().changePeers(new Configuration(next), done);
-        });
+    return change((engine, done) -> {
+      checkMayAdd(id);
+      PeerId successor = peer(id, address);
+      List<PeerId> next = new ArrayList<>(voters(engine));
+      next.removeIf(voter -> voter.getEndpoint().equals(successor.getEndpoint()));
+      if (next.stream().anyMatch(voter -> PeerNames.id(voter) == id)) {
+        throw new IllegalArgumentException("there is a replica " + id + " already");
+      }
+      next.add(successor);
+      if (voters(engine).contains(successor)) {
+        next = voters(engine); // in the same order, or the engine would see a change
+      }
+      supervisor.groupMayGrow();
+      engine.node().changePeers(new Configuration(next), done);
+    });
   }
 
   private void checkMayAdd(int id) {
@@ -233,14 +230,13 @@ final class ReplicaMembership {
     Runnable removal =
         () ->
             change((engine, done) -> remove(engine, id, done))
-                .whenComplete(
-                    (removed, failure) -> {
-                      if (failure == null) {
-                        outcome.complete(null);
-                      } else {
-                        outcome.completeExceptionally(failure);
-                      }
-                    });
+                .whenComplete((removed, failure) -> {
+                  if (failure == null) {
+                    outcome.complete(null);
+                  } else {
+                    outcome.completeExceptionally(failure);
+                  }
+                });
     try {
       long noticed = options.electionTimeout().toMillis();
       supervisor.watch().schedule(removal, noticed, TimeUnit.MILLISECONDS);

@@ -91,13 +91,12 @@ final class SnapshotSchedule {
       return;
     }
     wasWorthFreeing = length(at) >= WORTH_FREEING_BYTES;
-    CompletableFuture<Void> unused =
+    CompletableFuture<Void> _ =
         take()
-            .exceptionally(
-                failure -> {
-                  LOG.warn("No snapshot: {}", failure.getMessage());
-                  return null;
-                });
+            .exceptionally(failure -> {
+              LOG.warn("No snapshot: {}", failure.getMessage());
+              return null;
+            });
   }
 
   private boolean isDue(LogPosition at) {
@@ -128,23 +127,22 @@ final class SnapshotSchedule {
     running.set(true);
     engine
         .node()
-        .snapshot(
-            status -> {
-              lastAt = System.nanoTime();
-              // A busy engine is writing or fetching another snapshot.
-              failed = !status.isOk() && status.getRaftError() != RaftError.EBUSY;
-              notBefore =
-                  lastAt
-                      + (failed
-                          ? PAUSE_AFTER_FAILURE_NANOS
-                          : SHARE_OF_TIME * snapshots.last().writing().toNanos());
-              running.set(false);
-              if (status.isOk()) {
-                taken.complete(null);
-              } else {
-                taken.completeExceptionally(new IllegalStateException(status.toString()));
-              }
-            });
+        .snapshot(status -> {
+          lastAt = System.nanoTime();
+          // A busy engine is writing or fetching another snapshot.
+          failed = !status.isOk() && status.getRaftError() != RaftError.EBUSY;
+          notBefore =
+              lastAt
+                  + (failed
+                      ? PAUSE_AFTER_FAILURE_NANOS
+                      : SHARE_OF_TIME * snapshots.last().writing().toNanos());
+          running.set(false);
+          if (status.isOk()) {
+            taken.complete(null);
+          } else {
+            taken.completeExceptionally(new IllegalStateException(status.toString()));
+          }
+        });
     return taken;
   }
 }

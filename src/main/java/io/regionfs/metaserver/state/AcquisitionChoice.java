@@ -109,7 +109,7 @@ public final class AcquisitionChoice {
     if (inode != null
         && (inode.isDirectory()
             || (inode.links == 1 && inode.namedIn != null && isTaken(inode.namedIn.id)))) {
-      boolean unused = take(inode);
+      var _ = take(inode);
     }
     takesCachedFiles |= others.cache(id);
   }
@@ -148,7 +148,7 @@ public final class AcquisitionChoice {
   private void takeAhead(Inode file) {
     boolean allNames = file.links == 1 || links.merge(file.id, 1, Integer::sum) == file.links;
     if (allNames && (takesCachedFiles || !others.cache(file.id))) {
-      boolean unused = take(file);
+      var _ = take(file);
     }
   }
 }

@@ -319,7 +319,7 @@ public final class DelegatedNamespace {
   /** The nearest directory above this one that is not here, or else the root. */
   public long firstAbsentAbove(long directory) {
     List<Long> way = wayUp(directory);
-    return way.get(way.size() - 1);
+    return way.getLast();
   }
 
   /** The parent of a directory that is here; 0 for any other inode. */

@@ -49,9 +49,8 @@ public final class EndangeredFiles {
     }
     return member
         .opens()
-        .filter(
-            id ->
-                isNameless(inodes.find(id)) || (evictable.test(id) && onlyReads(inodes, id, node)))
+        .filter(id ->
+            isNameless(inodes.find(id)) || (evictable.test(id) && onlyReads(inodes, id, node)))
         .toList();
   }
 

@@ -247,7 +247,7 @@ public final class EvictionIndex {
             place.entry().inode, id -> new File(inodes.of(place.entry()), opened));
     if (!file.names.contains(place)) {
       file.names = Stream.concat(file.names.stream(), Stream.of(place)).toList();
-      Inode unused = refresh(inodes, file, rules);
+      var _ = refresh(inodes, file, rules);
     }
   }
 

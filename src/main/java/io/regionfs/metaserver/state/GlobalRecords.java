@@ -34,11 +34,10 @@ final class GlobalRecords {
     namespace
         .cluster()
         .replicas()
-        .forEach(
-            (id, disk) -> {
-              AddReplica replica = AddReplica.newBuilder().setId(id).setDisk(disk).build();
-              records.add(SnapshotRecord.newBuilder().setReplica(replica).build());
-            });
+        .forEach((id, disk) -> {
+          AddReplica replica = AddReplica.newBuilder().setId(id).setDisk(disk).build();
+          records.add(SnapshotRecord.newBuilder().setReplica(replica).build());
+        });
     for (SnapshotMember member : namespace.nodes().records()) {
       records.add(SnapshotRecord.newBuilder().setMember(member).build());
     }

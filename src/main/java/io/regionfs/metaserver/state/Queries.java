@@ -130,7 +130,7 @@ final class Queries {
   /** The sealed files of a page that the caller knows; null if any of them has changed. */
   private DirectoryPage.@Nullable Builder ifUnchanged(Directory directory, ListQuery list) {
     List<Entry> entries = new ArrayList<>();
-    boolean unused =
+    boolean _ =
         directory.visitAfter(
             list.getAfterCookie(),
             entry ->
@@ -199,7 +199,7 @@ final class Queries {
     if (lock.getFirst() < 0 || lock.getFirst() > lock.getLast()) {
       throw new RefusedException(Errno.EINVAL, "not a lock");
     }
-    Inode unused = inodes.get(lock.getInode()); // ENOENT
+    var _ = inodes.get(lock.getInode()); // ENOENT
     return Reply.newBuilder().setLock(LockReply.getDefaultInstance()).build();
   }
 }

@@ -83,18 +83,16 @@ final class ReplyCache {
 
   List<SnapshotSession> records() {
     List<SnapshotSession> records = new ArrayList<>(clients.size());
-    clients.forEach(
-        (id, client) -> {
-          SnapshotSession.Builder session =
-              SnapshotSession.newBuilder()
-                  .setClient(id)
-                  .setAcknowledged(client.acknowledged)
-                  .setLastHeard(client.lastHeard);
-          client.replyCache.forEach(
-              (sequence, reply) ->
-                  session.addAnswersBuilder().setSequence(sequence).setReply(reply));
-          records.add(session.build());
-        });
+    clients.forEach((id, client) -> {
+      SnapshotSession.Builder session =
+          SnapshotSession.newBuilder()
+              .setClient(id)
+              .setAcknowledged(client.acknowledged)
+              .setLastHeard(client.lastHeard);
+      client.replyCache.forEach(
+          (sequence, reply) -> session.addAnswersBuilder().setSequence(sequence).setReply(reply));
+      records.add(session.build());
+    });
     return records;
   }
 

@@ -250,13 +250,12 @@ public final class VictimChoice {
     boolean closing = false;
     index.trees().stream()
         .filter(need.trees)
-        .forEach(
-            tree -> {
-              advance(next, tree.order.iterator());
-              if (need.leftovers) {
-                advance(next, tree.leftovers.iterator());
-              }
-            });
+        .forEach(tree -> {
+          advance(next, tree.order.iterator());
+          if (need.leftovers) {
+            advance(next, tree.leftovers.iterator());
+          }
+        });
     while (!next.isEmpty()
         && (!need.least.fitsInto(freed)
             || (!need.most.fitsInto(freed) && victims.size() < MOST_AHEAD))) {

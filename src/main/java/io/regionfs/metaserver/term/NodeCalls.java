@@ -80,18 +80,17 @@ public final class NodeCalls {
   }
 
   private CompletableFuture<Outcome> make(AddNode node, Call call) {
-    return term.offLoop(
-        () -> {
-          try {
-            return new Outcome(Optional.of(call.make()), false);
-          } catch (RpcException | FsException e) {
-            LOG.debug("Host {} does not answer: {}", node.getName(), e.getMessage());
-            return new Outcome(
-                Optional.empty(), e instanceof RpcException failed && failed.nobodyListens());
-          } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            return Outcome.SILENCE;
-          }
-        });
+    return term.offLoop(() -> {
+      try {
+        return new Outcome(Optional.of(call.make()), false);
+      } catch (RpcException | FsException e) {
+        LOG.debug("Host {} does not answer: {}", node.getName(), e.getMessage());
+        return new Outcome(
+            Optional.empty(), e instanceof RpcException failed && failed.nobodyListens());
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        return Outcome.SILENCE;
+      }
+    });
   }
 }

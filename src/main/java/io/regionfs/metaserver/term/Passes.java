@@ -71,7 +71,7 @@ public final class Passes {
       passing = true;
       answering = asked;
       asked = null;
-      var unused =
+      var _ =
           Term.attempt(() -> work.beginPass(answering != null))
               .whenComplete((done, failure) -> end(failure));
     }

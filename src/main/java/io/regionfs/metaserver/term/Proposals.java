@@ -91,11 +91,8 @@ public final class Proposals {
     CompletableFuture<Reply> outcome = propose(command);
     return isTaken(outcome)
         ? outcome
-        : outcome.exceptionallyCompose(
-            failure ->
-                cause(failure) instanceof LogFullException full
-                    ? answered(command, full)
-                    : outcome);
+        : outcome.exceptionallyCompose(failure ->
+            cause(failure) instanceof LogFullException full ? answered(command, full) : outcome);
   }
 
   /** Proposes a command of the service itself. Fails also with {@link LogFullException}. */
@@ -107,11 +104,10 @@ public final class Proposals {
   @SuppressWarnings("FutureReturnValueIgnored") // logged
   public void proposeUnanswered(Operation operation) {
     propose(operation)
-        .exceptionally(
-            failure -> {
-              LOG.debug("{} was not carried out", operation.getOperationCase(), failure);
-              return FixedReplies.DONE;
-            });
+        .exceptionally(failure -> {
+          LOG.debug("{} was not carried out", operation.getOperationCase(), failure);
+          return FixedReplies.DONE;
+        });
   }
 
   /** Has an open for reading on behalf of a node enter the log before the next command. */
@@ -176,7 +172,7 @@ public final class Proposals {
     }
     Commit outcome = new Commit();
     CompletableFuture<Reply> logged = log.propose(command.build(), term.number());
-    var unused =
+    var _ =
         logged.isDone() ? logged.whenComplete(outcome) : logged.whenCompleteAsync(outcome, term);
     last = isTaken(outcome) ? outcome : last;
     if (command.getClockStep() != 0 && isTaken(outcome)) {
@@ -216,13 +212,12 @@ public final class Proposals {
   private CompletableFuture<Reply> answered(Command.Builder command, LogFullException full) {
     Reply refusal = FixedReplies.refusal(Errno.ENOSPC, "no change is taken: " + full.getMessage());
     return barrier()
-        .thenCompose(
-            passed -> {
-              Reply answer = term.names().answered(command.getClientId(), command.getSequence());
-              return answer != null
-                  ? CompletableFuture.completedFuture(answer)
-                  : deferOr(refusal, command);
-            });
+        .thenCompose(passed -> {
+          Reply answer = term.names().answered(command.getClientId(), command.getSequence());
+          return answer != null
+              ? CompletableFuture.completedFuture(answer)
+              : deferOr(refusal, command);
+        });
   }
 
   private CompletableFuture<Reply> deferOr(Reply refusal, Command.Builder command) {

@@ -68,12 +68,11 @@ public final class Term implements Executor {
   /** For any thread. */
   @Override
   public void execute(Runnable event) {
-    loop.execute(
-        () -> {
-          if (!ended) {
-            event.run();
-          }
-        });
+    loop.execute(() -> {
+      if (!ended) {
+        event.run();
+      }
+    });
   }
 
   /** An event that is cancelled before it has begun does not run. */
@@ -117,29 +116,27 @@ public final class Term implements Executor {
   }
 
   private void repeat(Supplier<CompletableFuture<Boolean>> step, CompletableFuture<Void> done) {
-    var unused =
+    var _ =
         attempt(step)
-            .whenComplete(
-                (again, failure) -> {
-                  if (failure != null) {
-                    done.completeExceptionally(failure);
-                  } else if (again) {
-                    execute(() -> repeat(step, done));
-                  } else {
-                    done.complete(null);
-                  }
-                });
+            .whenComplete((again, failure) -> {
+              if (failure != null) {
+                done.completeExceptionally(failure);
+              } else if (again) {
+                execute(() -> repeat(step, done));
+              } else {
+                done.complete(null);
+              }
+            });
   }
 
   /** One after the other. */
   public <T> CompletableFuture<Void> forEach(
       Iterable<T> items, Function<T, CompletableFuture<?>> step) {
     Iterator<T> left = items.iterator();
-    return repeat(
-        () ->
-            left.hasNext()
-                ? step.apply(left.next()).thenApply(done -> left.hasNext())
-                : CompletableFuture.completedFuture(false));
+    return repeat(() ->
+        left.hasNext()
+            ? step.apply(left.next()).thenApply(done -> left.hasNext())
+            : CompletableFuture.completedFuture(false));
   }
 
   /** An exception of the work is the failure of its result. */

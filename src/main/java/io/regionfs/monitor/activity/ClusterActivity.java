@@ -146,14 +146,13 @@ public final class ClusterActivity implements AutoCloseable {
     nodes.stream().filter(ClusterNode::alive).forEach(node -> alive.add(node.id()));
     peers
         .entrySet()
-        .removeIf(
-            peer -> {
-              boolean gone = !alive.contains(peer.getKey());
-              if (gone) {
-                peer.getValue().client.close();
-              }
-              return gone;
-            });
+        .removeIf(peer -> {
+          boolean gone = !alive.contains(peer.getKey());
+          if (gone) {
+            peer.getValue().client.close();
+          }
+          return gone;
+        });
   }
 
   @Override

@@ -108,7 +108,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
     this.ways = List.of(lent.traffic(), remote.oneSided(), remote.calls());
     this.trouble = trouble;
     this.log = new ActivityLog(counters());
-    Future<?> unused = thread.scheduleAtFixedRate(this::count, 1, 1, TimeUnit.SECONDS);
+    Future<?> _ = thread.scheduleAtFixedRate(this::count, 1, 1, TimeUnit.SECONDS);
   }
 
   public PersistReports persisted() {

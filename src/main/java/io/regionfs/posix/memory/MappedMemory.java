@@ -33,7 +33,7 @@ public final class MappedMemory {
    */
   public static void raisePendingFault() {
     // The interpreter and both compilers leave arrays with several dimensions to the runtime.
-    byte[][] unused = new byte[NONE[0]][NONE[0]];
+    var _ = new byte[NONE[0]][NONE[0]];
   }
 
   /** Returns false if a page is missing. Any part of the bytes may have been copied then. */

@@ -23,11 +23,11 @@ public final class PageTables {
    * Hides a mapping from child processes. After fork(2) the next write to each page would fault.
    */
   public static void keepWritable(long address, long bytes) {
-    int unused = LibC.INSTANCE.madvise(address, bytes, LibC.MADV_DONTFORK);
+    var _ = LibC.INSTANCE.madvise(address, bytes, LibC.MADV_DONTFORK);
   }
 
   private static void populate(long address, long bytes, int advice) {
     long start = address & -KernelPage.BYTES;
-    int unused = LibC.INSTANCE.madvise(start, address + bytes - start, advice);
+    var _ = LibC.INSTANCE.madvise(start, address + bytes - start, advice);
   }
 }

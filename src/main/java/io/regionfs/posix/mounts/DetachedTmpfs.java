@@ -36,7 +36,7 @@ public final class DetachedTmpfs implements AutoCloseable {
       return null;
     }
     try {
-      boolean unused = hugePages && set(context, "huge", "advise");
+      var _ = hugePages && set(context, "huge", "advise");
       boolean created =
           set(context, "mode", "0700")
               && set(context, "size", "0")

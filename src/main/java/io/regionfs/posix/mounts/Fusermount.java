@@ -38,10 +38,9 @@ public final class Fusermount {
     List<Path> found =
         Stream.of((environment.getOrDefault("PATH", "") + ":/usr/bin:/bin").split(":", -1))
             .filter(directory -> directory.startsWith("/"))
-            .flatMap(
-                directory ->
-                    Stream.of("fusermount", "fusermount3")
-                        .map(root.resolve(directory.substring(1))::resolve))
+            .flatMap(directory ->
+                Stream.of("fusermount", "fusermount3")
+                    .map(root.resolve(directory.substring(1))::resolve))
             .filter(Files::isExecutable)
             .toList();
     return Stream.concat(found.stream().filter(Fusermount::isPrivileged), found.stream())

@@ -83,9 +83,8 @@ public record MountTable(List<Mount> mounts) {
   public Optional<Mount> above(Path path) {
     return mounts.stream()
         .filter(mount -> path.startsWith(mount.mountPoint()))
-        .reduce(
-            (one, other) ->
-                other.mountPoint().getNameCount() >= one.mountPoint().getNameCount() ? other : one);
+        .reduce((one, other) ->
+            other.mountPoint().getNameCount() >= one.mountPoint().getNameCount() ? other : one);
   }
 
   public boolean contains(Path mountPoint) {

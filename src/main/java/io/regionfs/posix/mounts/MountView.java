@@ -78,11 +78,8 @@ public final class MountView {
     this.children =
         mounts.stream()
             .collect(
-                Collectors.groupingBy(
-                    one ->
-                        ids.contains(one.parent) && !one.parent.equals(one.id)
-                            ? one.parent
-                            : OUTSIDE));
+                Collectors.groupingBy(one ->
+                    ids.contains(one.parent) && !one.parent.equals(one.id) ? one.parent : OUTSIDE));
   }
 
   /** Empty if there is no such thread. */
@@ -138,15 +135,14 @@ public final class MountView {
   public boolean hasSameTree(MountView other, List<String> path) {
     return Stream.of(Stream.of(path), mountPointsWithin(path), other.mountPointsWithin(path))
         .flatMap(paths -> paths)
-        .allMatch(
-            one -> {
-              Mount here = mountOf(one);
-              Mount there = other.mountOf(one);
-              return here != null
-                  && there != null
-                  && here.unlinked == there.unlinked
-                  && here.locate(one).equals(there.locate(one));
-            });
+        .allMatch(one -> {
+          Mount here = mountOf(one);
+          Mount there = other.mountOf(one);
+          return here != null
+              && there != null
+              && here.unlinked == there.unlinked
+              && here.locate(one).equals(there.locate(one));
+        });
   }
 
   private Stream<List<String>> mountPointsWithin(List<String> directory) {

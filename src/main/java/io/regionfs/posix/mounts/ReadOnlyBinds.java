@@ -47,7 +47,7 @@ public final class ReadOnlyBinds {
               .forEach(line -> ids.add(line.substring(MOUNT_ID.length())));
         }
       }
-      return ids;
+      return List.copyOf(ids);
     } catch (IOException | DirectoryIteratorException e) {
       return List.of(); // the thread has ended, or belongs to another user
     }

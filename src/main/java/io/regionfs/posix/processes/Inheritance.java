@@ -65,11 +65,10 @@ public record Inheritance(
 
   public Inheritance with(Map<String, String> variables) {
     List<String> all = new ArrayList<>(environment);
-    variables.forEach(
-        (name, value) -> {
-          all.removeIf(one -> one.startsWith(name + "="));
-          all.add(NativeText.of(name + "=" + value));
-        });
+    variables.forEach((name, value) -> {
+      all.removeIf(one -> one.startsWith(name + "="));
+      all.add(NativeText.of(name + "=" + value));
+    });
     return new Inheritance(all, descriptors, ignored, blocked, openFiles);
   }
 }

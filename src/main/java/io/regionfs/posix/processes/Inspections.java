@@ -69,7 +69,7 @@ public final class Inspections {
     } catch (TimeoutException e) {
       overdue.put(thread, result);
     }
-    var unused =
+    var _ =
         result.whenComplete((late, failure) -> overdue.remove(thread, result)).thenAccept(discard);
     return unknown;
   }

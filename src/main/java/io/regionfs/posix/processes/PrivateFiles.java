@@ -22,7 +22,7 @@ public final class PrivateFiles {
 
   /** Sets the umask of this process and of its children. A default ACL overrides a umask. */
   public static void byDefault() {
-    int unused = LibC.INSTANCE.umask(GROUP_AND_OTHERS);
+    var _ = LibC.INSTANCE.umask(GROUP_AND_OTHERS);
   }
 
   /** Makes an empty private file, or restricts the one that is there. */

@@ -175,7 +175,7 @@ public final class ProcessWatch implements AutoCloseable {
     boolean interrupted = Thread.interrupted();
     try {
       if (last != null) {
-        boolean unused = SystemEnvironment.ofProcess().await(last, Duration.ofMillis(JOIN_MILLIS));
+        var _ = SystemEnvironment.ofProcess().await(last, Duration.ofMillis(JOIN_MILLIS));
       }
     } catch (InterruptedException e) {
       interrupted = true;

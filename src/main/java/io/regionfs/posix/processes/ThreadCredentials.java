@@ -107,10 +107,9 @@ public final class ThreadCredentials {
   private static List<UserNamespace.Range> ranges(Path map) throws IOException {
     return Files.readAllLines(map).stream()
         .map(line -> line.strip().split("\\s+", -1))
-        .map(
-            ids ->
-                new UserNamespace.Range(
-                    Integer.parseUnsignedInt(ids[1]), Integer.parseUnsignedInt(ids[2])))
+        .map(ids ->
+            new UserNamespace.Range(
+                Integer.parseUnsignedInt(ids[1]), Integer.parseUnsignedInt(ids[2])))
         .toList();
   }
 }

@@ -128,7 +128,7 @@ final class DarpcServer implements RpcServer {
         String name = "rpc-poller-" + pollers.size();
         chosen = new ServerPoller(connection.getIdPriv().getVerbs(), options, name);
       }
-      pollers.computeIfAbsent(chosen, unused -> new HashMap<>()).put(connection, host);
+      pollers.computeIfAbsent(chosen, _ -> new HashMap<>()).put(connection, host);
       return chosen;
     }
   }

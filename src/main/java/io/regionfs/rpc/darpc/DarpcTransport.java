@@ -88,8 +88,7 @@ public final class DarpcTransport implements RpcTransport {
     tickMillis = options.silence().toMillis() / TICKS_OF_SILENCE;
     workers = DaemonThreads.pool("rpc-worker");
     watcher = DaemonThreads.timer("rpc-watcher");
-    var unused =
-        watcher.scheduleAtFixedRate(this::tick, tickMillis, tickMillis, TimeUnit.MILLISECONDS);
+    var _ = watcher.scheduleAtFixedRate(this::tick, tickMillis, tickMillis, TimeUnit.MILLISECONDS);
   }
 
   DarpcOptions options() {

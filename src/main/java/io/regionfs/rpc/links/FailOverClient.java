@@ -87,7 +87,7 @@ final class FailOverClient implements RpcClient {
         throw e;
       }
       while (!check.isDone() && !left(deadline, start).isNegative() && !abandoned.getAsBoolean()) {
-        boolean unused = environment.await(check, PeerLinks.SILENCE.dividedBy(4));
+        var _ = environment.await(check, PeerLinks.SILENCE.dividedBy(4));
       }
       Duration left = left(deadline, start);
       if (links.link() == link || left.isNegative() || abandoned.getAsBoolean()) {

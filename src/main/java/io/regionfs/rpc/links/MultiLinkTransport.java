@@ -131,7 +131,7 @@ public final class MultiLinkTransport implements RpcTransport {
     if (links == null) {
       return over(0).routeTo(peer, deadline);
     }
-    boolean unused = environment.await(links.check(false), deadline);
+    var _ = environment.await(links.check(false), deadline);
     return links.route();
   }
 

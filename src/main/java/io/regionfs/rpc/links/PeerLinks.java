@@ -82,16 +82,15 @@ final class PeerLinks implements AutoCloseable {
     if (check.isDone()) {
       CompletableFuture<Void> done = new CompletableFuture<>();
       check = done;
-      environment.execute(
-          () -> {
-            try {
-              findLink(readOnlyHost);
-            } catch (InterruptedException e) {
-              Thread.currentThread().interrupt();
-            } finally {
-              done.complete(null);
-            }
-          });
+      environment.execute(() -> {
+        try {
+          findLink(readOnlyHost);
+        } catch (InterruptedException e) {
+          Thread.currentThread().interrupt();
+        } finally {
+          done.complete(null);
+        }
+      });
     }
     return check;
   }

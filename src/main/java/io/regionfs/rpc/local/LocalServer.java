@@ -52,8 +52,7 @@ final class LocalServer implements RpcServer {
   public void close() {
     closed = true;
     transport.forget(this);
-    calls.forEach(
-        call ->
-            call.fail(RpcException.Outcome.UNKNOWN, "the server at " + address + " was closed"));
+    calls.forEach(call ->
+        call.fail(RpcException.Outcome.UNKNOWN, "the server at " + address + " was closed"));
   }
 }

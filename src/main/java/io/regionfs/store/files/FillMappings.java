@@ -100,7 +100,7 @@ public final class FillMappings {
       return null;
     }
     if (huge) {
-      var unused = C.madvise(address, bytes, BackingFiles.MADV_HUGEPAGE);
+      var _ = C.madvise(address, bytes, BackingFiles.MADV_HUGEPAGE);
     }
     return new Mapping(offset, bytes, address);
   }

@@ -315,16 +315,15 @@ public final class MemoryDirectory implements AutoCloseable {
 
   private static boolean holdsForeign(Path directory) throws IOException {
     try (Stream<Path> entries = Files.list(directory)) {
-      return entries.anyMatch(
-          entry ->
-              !isRegion(entry)
-                  && !isHeldJournal(entry)
-                  && !entry.endsWith(LOCK)
-                  && !entry.endsWith(SLOTS)
-                  && !entry.endsWith(UNFINISHED_SLOTS)
-                  && !entry.endsWith(CACHED)
-                  && !entry.endsWith(OWN_FILES)
-                  && !JOURNAL.contains(String.valueOf(entry.getFileName())));
+      return entries.anyMatch(entry ->
+          !isRegion(entry)
+              && !isHeldJournal(entry)
+              && !entry.endsWith(LOCK)
+              && !entry.endsWith(SLOTS)
+              && !entry.endsWith(UNFINISHED_SLOTS)
+              && !entry.endsWith(CACHED)
+              && !entry.endsWith(OWN_FILES)
+              && !JOURNAL.contains(String.valueOf(entry.getFileName())));
     }
   }
 

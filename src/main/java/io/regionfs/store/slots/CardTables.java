@@ -46,7 +46,7 @@ public final class CardTables implements AutoCloseable {
         RegisteredMemory memory =
             fabric.registerResident(Memory.addressOf(cards), Cards.BYTES, Access.REMOTE_WRITE);
         tables.add(new Table(cards, memory));
-        return tables.get(tables.size() - 1);
+        return tables.getLast();
       } catch (IOException e) {
         LOG.debug("No further table of cards can be registered", e);
       }

@@ -100,7 +100,7 @@ public final class LoopbackAtomics implements CompareAndSwap, AutoCloseable {
           if (failures > 0) {
             environment.sleep(BACKOFF.pause(failures));
           }
-          long unused = swapOnce(word, expected, value);
+          var _ = swapOnce(word, expected, value);
           return;
         } catch (TransferException e) {
           LOG.debug("A swap over the connection to this host itself failed", e);

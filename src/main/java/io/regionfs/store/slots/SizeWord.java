@@ -26,7 +26,7 @@ public final class SizeWord {
   }
 
   public boolean isChangedBy(CompareAndSwap asked) {
-    return way == asked;
+    return way.equals(asked);
   }
 
   public long get() {

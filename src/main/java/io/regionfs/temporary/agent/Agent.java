@@ -253,7 +253,7 @@ public final class Agent {
   private void awaitWatchdog() throws InterruptedException {
     AgentCall.Watchdog known = watchdog;
     if (known != null) {
-      boolean unused =
+      boolean _ =
           HostProcesses.await(
               () -> !Processes.isRunning(known.pid(), known.start()), LONGEST_WATCHDOG);
     }

@@ -87,6 +87,10 @@ public record ClusterPlan(
     return members.stream().filter(member -> member.host().equals(host)).findFirst();
   }
 
+  public List<String> replicaHosts() {
+    return replicas.stream().map(Replica::host).toList();
+  }
+
   public List<String> hosts() {
     return members.stream().map(Member::host).toList();
   }

@@ -98,11 +98,10 @@ final class HostProcesses {
       return Files.exists(state.resolve("lock"))
           ? Optional.empty()
           : ProcessHandle.allProcesses()
-              .filter(
-                  process -> {
-                    String words = readOfOwn(process, "cmdline");
-                    return serves(words, state) && !isWatchdog(words);
-                  })
+              .filter(process -> {
+                String words = readOfOwn(process, "cmdline");
+                return serves(words, state) && !isWatchdog(words);
+              })
               .findFirst();
     }
   }
@@ -132,10 +131,9 @@ final class HostProcesses {
   /** Starts the host's replica, if it has one that does not run. */
   void startReplica(ClusterPlan plan) throws IOException {
     prepareReplica(plan)
-        .ifPresent(
-            own ->
-                commands.start(
-                    replicaCommand(plan, own), Directories.makePrivate(work.replica()), inJob));
+        .ifPresent(own ->
+            commands.start(
+                replicaCommand(plan, own), Directories.makePrivate(work.replica()), inJob));
   }
 
   /** Returns the host's replica, if it has one that does not run. */
@@ -191,7 +189,7 @@ final class HostProcesses {
             .map(ClusterPlan.Replica::listen)
             .toList();
     try {
-      var unused =
+      var _ =
           node.get().control().ask(ControlCommand.LEARN_REPLICAS, new HostMessages.Voters(voters));
       return "";
     } catch (CommandException e) {
@@ -375,12 +373,11 @@ final class HostProcesses {
     List<String> jobs = List.of("SLURM_JOB_ID=" + plan.job(), "SLURM_JOB_ID=" + Slurm.ownJob());
     ProcessHandle.allProcesses()
         .filter(process -> !process.equals(ProcessHandle.current()))
-        .filter(
-            process -> {
-              List<String> variables = List.of(readOfOwn(process, "environ").split("\0", -1));
-              return variables.contains(Agent.RUN_ID + "=" + plan.id())
-                  && variables.stream().anyMatch(jobs::contains);
-            })
+        .filter(process -> {
+          List<String> variables = List.of(readOfOwn(process, "environ").split("\0", -1));
+          return variables.contains(Agent.RUN_ID + "=" + plan.id())
+              && variables.stream().anyMatch(jobs::contains);
+        })
         .forEach(ProcessHandle::destroyForcibly);
   }
 

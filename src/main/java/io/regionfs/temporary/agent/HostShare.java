@@ -125,7 +125,7 @@ final class HostShare {
     try {
       // A replica that has lost its state has lost its votes, and must not return.
       if (request.replicaInNode()) {
-        var unused = processes.prepareReplica(request.plan());
+        var _ = processes.prepareReplica(request.plan());
       } else if (request.plan().provisional() || work.hasReplica()) {
         processes.startReplica(request.plan());
       }
@@ -193,7 +193,7 @@ final class HostShare {
 
   private void store(ClusterPlan plan) throws IOException {
     work.store(plan);
-    var unused = processes.planOfNode();
+    var _ = processes.planOfNode();
   }
 
   /** Removes all, and waits for the guards, which end when they notice. */
@@ -281,7 +281,7 @@ final class HostShare {
 
   private void deleteDirectories() throws IOException {
     if (Files.exists(work.mountPointMark())) {
-      boolean unused = mountPoint().toFile().delete(); // unless it has files
+      var _ = mountPoint().toFile().delete(); // unless it has files
     }
     work.delete();
   }

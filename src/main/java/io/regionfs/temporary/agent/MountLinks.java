@@ -135,7 +135,7 @@ final class MountLinks {
 
   private static boolean exists(String path) {
     try {
-      var unused = FilesAt.stat(path);
+      var _ = FilesAt.stat(path);
       return true;
     } catch (SystemCallException e) {
       return e.errno() == Errno.EIO.code();
@@ -192,7 +192,7 @@ final class MountLinks {
     List<String> parts = new ArrayList<>();
     for (String part : path.split("/", -1)) {
       if (part.equals("..") && !parts.isEmpty()) {
-        parts.remove(parts.size() - 1);
+        parts.removeLast();
       } else if (!part.matches("\\.{0,2}")) {
         parts.add(part);
       }

@@ -110,7 +110,7 @@ final class PortProbe {
       List<AgentCall.Peer> peers = link == 0 ? request.peers() : request.further().get(link - 1);
       FutureTask<String> attempt = new FutureTask<>(() -> failureOf(probe, peers));
       attempts.add(attempt);
-      var unused = DaemonThreads.start(attempt, "link-probe");
+      var _ = DaemonThreads.start(attempt, "link-probe");
     }
     List<String> failures = new ArrayList<>();
     for (FutureTask<String> attempt : attempts) {

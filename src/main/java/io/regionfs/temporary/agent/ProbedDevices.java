@@ -41,7 +41,7 @@ final class ProbedDevices {
     for (InetAddress address : addresses.subList(1, addresses.size())) {
       accepted.add(address);
       try {
-        var unused = choose(addresses.get(0), accepted);
+        var _ = choose(addresses.get(0), accepted);
         devices.put(address, choose(address, List.of()));
       } catch (IOException e) {
         accepted.remove(address);

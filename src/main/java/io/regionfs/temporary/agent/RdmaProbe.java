@@ -101,7 +101,7 @@ final class RdmaProbe implements AutoCloseable {
       throw new IOException("cannot map memory for the probe (errno " + LibC.errno() + ")");
     }
     AutoCloseable mapping = () -> LibC.INSTANCE.munmap(address, BYTES);
-    var unused = lifetimes.add("mapping", mapping);
+    var _ = lifetimes.add("mapping", mapping);
     Memory.fill(address, BYTES, (byte) 0);
     return address;
   }
@@ -134,7 +134,7 @@ final class RdmaProbe implements AutoCloseable {
         swapAndAdd(connection, there.address() + word, there.key());
       }
       step = "send";
-      var unused = client.call(PING, DEADLINE);
+      var _ = client.call(PING, DEADLINE);
     } catch (TransferException | RpcException e) {
       throw new CommandException(
           "reaches %s at %s by TCP, but an RDMA %s fails (%s): test with rping; RoCE needs UDP port 4791 and the same MTU everywhere"

@@ -214,11 +214,9 @@ public final class Slurm {
   static boolean goesOn(String job, String states) {
     return states
         .lines()
-        .anyMatch(
-            line ->
-                line.strip()
-                    .matches(
-                        Pattern.quote(job) + " (RUNNING|SUSPENDED|STOPPED|SIGNALING|RESIZING)"));
+        .anyMatch(line ->
+            line.strip()
+                .matches(Pattern.quote(job) + " (RUNNING|SUSPENDED|STOPPED|SIGNALING|RESIZING)"));
   }
 
   /** A warning if this Slurm is too old; otherwise empty. */
@@ -249,12 +247,11 @@ public final class Slurm {
       try {
         // The output may exceed the pipe.
         FutureTask<Optional<String>> answer =
-            new FutureTask<>(
-                () -> {
-                  String text =
-                      new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-                  return process.waitFor() == 0 ? Optional.of(text) : Optional.empty();
-                });
+            new FutureTask<>(() -> {
+              String text =
+                  new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+              return process.waitFor() == 0 ? Optional.of(text) : Optional.empty();
+            });
         DaemonThreads.start(answer, "slurm");
         return answer.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
       } finally {

@@ -41,14 +41,13 @@ public record StagedInput(String directory, Map<String, Version> versions) {
     }
     String prefix = "./" + NativeText.of(subdirectory) + "/";
     Map<String, Version> part = new HashMap<>();
-    versions.forEach(
-        (name, version) -> {
-          if (name.startsWith(prefix)) {
-            part.put("./" + name.substring(prefix.length()), version);
-          } else if (prefix.equals(name + "/")) {
-            part.put(".", version);
-          }
-        });
+    versions.forEach((name, version) -> {
+      if (name.startsWith(prefix)) {
+        part.put("./" + name.substring(prefix.length()), version);
+      } else if (prefix.equals(name + "/")) {
+        part.put(".", version);
+      }
+    });
     return new StagedInput(directory + "/" + subdirectory, part);
   }
 

@@ -178,24 +178,23 @@ final class TarPipe {
    * @param takes gets each line, and returns true for one that is no complaint
    */
   static Future<String> complaints(Process process, Predicate<String> takes) {
-    return inThread(
-        () -> {
-          String grave = "";
-          String slight = "";
-          try (BufferedReader err = process.errorReader(StandardCharsets.UTF_8)) {
-            for (String line = err.readLine(); line != null; line = err.readLine()) {
-              if (takes.test(line)) {
-                continue;
-              }
-              if (LOST_ATTRIBUTE.matcher(line).matches() || CHANGED.matcher(line).matches()) {
-                slight = slight.isEmpty() ? line : slight;
-              } else if (grave.isEmpty() && !NO_REASON.matcher(line).lookingAt()) {
-                grave = line;
-              }
-            }
+    return inThread(() -> {
+      String grave = "";
+      String slight = "";
+      try (BufferedReader err = process.errorReader(StandardCharsets.UTF_8)) {
+        for (String line = err.readLine(); line != null; line = err.readLine()) {
+          if (takes.test(line)) {
+            continue;
           }
-          return grave.isEmpty() ? slight : grave;
-        });
+          if (LOST_ATTRIBUTE.matcher(line).matches() || CHANGED.matcher(line).matches()) {
+            slight = slight.isEmpty() ? line : slight;
+          } else if (grave.isEmpty() && !NO_REASON.matcher(line).lookingAt()) {
+            grave = line;
+          }
+        }
+      }
+      return grave.isEmpty() ? slight : grave;
+    });
   }
 
   static <R> Future<R> inThread(Callable<R> work) {

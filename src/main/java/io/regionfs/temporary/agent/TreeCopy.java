@@ -260,10 +260,8 @@ public final class TreeCopy {
         .collect(Collectors.groupingBy(item -> tarOptions(request, item)))
         .values()
         .stream()
-        .flatMap(
-            kind ->
-                shares(kind, (int) Math.min(kind.size(), Math.ceil(work(kind) / BATCH_BYTES)))
-                    .stream())
+        .flatMap(kind ->
+            shares(kind, (int) Math.min(kind.size(), Math.ceil(work(kind) / BATCH_BYTES))).stream())
         .filter(batch -> !batch.isEmpty())
         .toList();
   }

@@ -73,13 +73,12 @@ public record Candidates(InetAddress address, List<RdmaDevice> devices) {
         all.stream()
             .filter(one -> one.name().equals(wanted.device()))
             .findFirst()
-            .orElseThrow(
-                () ->
-                    new IOException(
-                        "no RDMA device "
-                            + wanted.device()
-                            + " on this host: give --rdma-device one of "
-                            + host.listed(all)));
+            .orElseThrow(() ->
+                new IOException(
+                    "no RDMA device "
+                        + wanted.device()
+                        + " on this host: give --rdma-device one of "
+                        + host.listed(all)));
     if (wanted.port() != 0 && device.port(wanted.port()).isEmpty()) {
       throw new IOException(
           "RDMA device "

@@ -173,7 +173,7 @@ final class DisniBatch implements Batch {
       long localAddress, int localKey, long remoteAddress, int remoteKey, int length) {
     requirePositive(length);
     requireRoom();
-    boolean unused = reordersWrites && readBehindWrite();
+    var _ = reordersWrites && readBehindWrite();
     writePart(localAddress, localKey, remoteAddress, remoteKey, length);
   }
 

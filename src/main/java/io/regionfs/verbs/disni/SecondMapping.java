@@ -83,7 +83,7 @@ record SecondMapping(long address, long start, long mappedBytes) implements Auto
 
   /** Keeps only the addresses. A device that has pinned the pages needs no mapping of them. */
   void vacate() {
-    long unused =
+    var _ =
         C.mmap(
             start,
             mappedBytes,

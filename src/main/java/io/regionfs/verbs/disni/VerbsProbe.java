@@ -105,6 +105,7 @@ final class VerbsProbe {
     }
   }
 
+  @SuppressWarnings("restricted") // the launcher enables native access
   private static void loadLibrary(Candidates candidates) throws IOException {
     try {
       System.loadLibrary("disni");

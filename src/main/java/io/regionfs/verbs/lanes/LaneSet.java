@@ -265,14 +265,13 @@ public final class LaneSet {
   }
 
   private void reviewLater() {
-    environment.execute(
-        () -> {
-          if (first.connection.isOpen()) {
-            removeSurplus().forEach(Connection::close);
-          } else {
-            close();
-          }
-        });
+    environment.execute(() -> {
+      if (first.connection.isOpen()) {
+        removeSurplus().forEach(Connection::close);
+      } else {
+        close();
+      }
+    });
   }
 
   /** Ends a period. Returns the connections that it has not needed. */

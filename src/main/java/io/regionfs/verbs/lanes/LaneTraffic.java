@@ -55,14 +55,13 @@ public final class LaneTraffic {
 
   public synchronized List<Use> now() {
     List<Use> all = new ArrayList<>();
-    links.forEach(
-        (peer, link) ->
-            all.add(
-                new Use(
-                    peer,
-                    link.lanes.stream().filter(Connection::isOpen).count(),
-                    link.bytes.sum(),
-                    link.trouble)));
+    links.forEach((peer, link) ->
+        all.add(
+            new Use(
+                peer,
+                link.lanes.stream().filter(Connection::isOpen).count(),
+                link.bytes.sum(),
+                link.trouble)));
     return all;
   }
 }

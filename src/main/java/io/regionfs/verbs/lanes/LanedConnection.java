@@ -252,17 +252,16 @@ public final class LanedConnection implements Connection {
   /** In a thread that the caller's interrupt does not reach. */
   private void executeAside(LanedBatch batch, Duration deadline) throws TransferException {
     CompletableFuture<Void> done = new CompletableFuture<>();
-    environment.execute(
-        () -> {
-          try {
-            execute(batch, deadline);
-            done.complete(null);
-          } catch (TransferException | InterruptedException | RuntimeException e) {
-            done.completeExceptionally(e);
-          } finally {
-            done.cancel(false);
-          }
-        });
+    environment.execute(() -> {
+      try {
+        execute(batch, deadline);
+        done.complete(null);
+      } catch (TransferException | InterruptedException | RuntimeException e) {
+        done.completeExceptionally(e);
+      } finally {
+        done.cancel(false);
+      }
+    });
     boolean interrupted = false;
     while (!done.isDone()) {
       try {

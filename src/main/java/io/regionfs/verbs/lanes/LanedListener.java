@@ -51,6 +51,7 @@ record LanedListener(LanedFabric fabric, List<FabricListener> listeners) impleme
 
   /** Twice: a lane can join at one address until its first connection has ended at another. */
   @Override
+  @SuppressWarnings("DistinctVarargsChecker") // twice on purpose
   public CompletableFuture<Void> fenceAllBut(int node, long process) {
     Function<FabricListener, CompletableFuture<Void>> fence = one -> one.fenceAllBut(node, process);
     return CompletableFuture.allOf(atAll(fence), atAll(fence));

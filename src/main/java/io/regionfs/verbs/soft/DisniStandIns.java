@@ -18,7 +18,7 @@ import org.slf4j.helpers.NOPLogger;
  *
  * <ul>
  *   <li>NativeAffinity loads a native library that RegionFS does not need.
- *   <li>MemoryUtils accesses internals of the JDK, which Java 17 forbids.
+ *   <li>MemoryUtils accesses internals of the JDK, which Java forbids.
  *   <li>DiSNILogger would log several lines about each connection, at INFO, into the log of the
  *       program that uses the library.
  * </ul>

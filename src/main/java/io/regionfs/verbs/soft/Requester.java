@@ -145,7 +145,7 @@ final class Requester {
       }
       long millis = RNR_BACKOFF.pause(++rnrAttempts).toMillis();
       transmitter.hold();
-      var unused = pair.device().timer().schedule(this::resume, millis, TimeUnit.MILLISECONDS);
+      var _ = pair.device().timer().schedule(this::resume, millis, TimeUnit.MILLISECONDS);
     } finally {
       transmit.unlock();
     }

@@ -396,8 +396,7 @@ final class SocketLink {
 
   /** Breaks the connection unless the peer ends it soon. */
   void cutLater() {
-    var unused =
-        pair.device().timer().schedule(this::cut, LINGER.toMillis(), TimeUnit.MILLISECONDS);
+    var _ = pair.device().timer().schedule(this::cut, LINGER.toMillis(), TimeUnit.MILLISECONDS);
   }
 
   private void finish() {

@@ -253,12 +253,11 @@ final class SoftListener {
     }
     long now = System.nanoTime();
     List<Integer> late = new ArrayList<>();
-    strangers.forEach(
-        (fd, stranger) -> {
-          if (now - stranger.deadline > 0) {
-            late.add(fd);
-          }
-        });
+    strangers.forEach((fd, stranger) -> {
+      if (now - stranger.deadline > 0) {
+        late.add(fd);
+      }
+    });
     late.forEach(this::hangUp);
   }
 

@@ -140,7 +140,7 @@ final class TcpSocket {
     option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, peerTimeoutMillis);
     if (!useCongestionControl(fd, "cubic")) {
       // Some hosts allow only this one to users without privileges. Else the host's choice stays.
-      boolean unused = useCongestionControl(fd, "reno");
+      var _ = useCongestionControl(fd, "reno");
     }
   }
 

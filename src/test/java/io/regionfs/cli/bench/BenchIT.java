@@ -28,12 +28,10 @@ class BenchIT {
     assertThat(report.get("threads")).isEqualTo(2L);
     assertThat((List<?>) report.get("steps"))
         .hasSize(DirectoryBenchmark.Step.values().length)
-        .allSatisfy(
-            step ->
-                assertThat(step)
-                    .asInstanceOf(InstanceOfAssertFactories.map(String.class, Object.class))
-                    .hasEntrySatisfying(
-                        "perSecond", speed -> assertThat((Double) speed).isPositive()));
+        .allSatisfy(step ->
+            assertThat(step)
+                .asInstanceOf(InstanceOfAssertFactories.map(String.class, Object.class))
+                .hasEntrySatisfying("perSecond", speed -> assertThat((Double) speed).isPositive()));
     assertThat(directory).isEmptyDirectory();
   }
 

@@ -77,13 +77,13 @@ class UserCommandsIT {
       ControlClient root = mounts.node(mnt).control();
       for (String directory :
           List.of("team", "closed/secret-dir", "homes/mine", "homes/secret-home")) {
-        var unused =
+        var _ =
             root.ask(
                 ControlCommand.QUOTA_SET,
                 new QuotaMessages.SetLimits(9L, null, null, inode(mnt.resolve(directory))));
       }
       for (long uid : List.of(1000L, 4321L)) {
-        var unused =
+        var _ =
             root.ask(ControlCommand.QUOTA_SET, new QuotaMessages.SetLimits(9L, null, uid, null));
       }
 

@@ -193,13 +193,12 @@ class MetaIT {
   }
 
   private void awaitEqualMembers(Object... ids) {
-    Polling.awaitPassed(
-        () -> {
-          assertThat(meta("status", "--verify").out())
-              .contains("3 replicas are equal")
-              .doesNotContain("no member", "TROUBLE");
-          assertThat(JsonFields.list(status(), "replicas")).extracting("id").containsExactly(ids);
-        });
+    Polling.awaitPassed(() -> {
+      assertThat(meta("status", "--verify").out())
+          .contains("3 replicas are equal")
+          .doesNotContain("no member", "TROUBLE");
+      assertThat(JsonFields.list(status(), "replicas")).extracting("id").containsExactly(ids);
+    });
   }
 
   @Test
@@ -233,10 +232,9 @@ class MetaIT {
     }
     String service = "--meta=dns:unknown," + name.apply(1);
     Polling.awaitPassed(() -> named.regionfs("meta", "transfer", 1, service).succeeded());
-    Polling.awaitPassed(
-        () ->
-            assertThat(named.regionfs("meta", "status", "--verify", "--meta", name.apply(2)).out())
-                .contains("3 replicas are equal", name.apply(3)));
+    Polling.awaitPassed(() ->
+        assertThat(named.regionfs("meta", "status", "--verify", "--meta", name.apply(2)).out())
+            .contains("3 replicas are equal", name.apply(3)));
   }
 
   @Test

@@ -102,7 +102,7 @@ class ReportsIT {
     ControlClient node = mounts.node(one).control();
     Path limited = one.resolve("d/e");
     long inode = (long) Files.getAttribute(limited, "unix:ino");
-    var unused =
+    var _ =
         node.ask(
             ControlCommand.QUOTA_SET, new QuotaMessages.SetLimits(null, 1L << 20, null, inode));
     mounts.regionfs("quota", "set", limited, "--bytes", "25%").succeeded();

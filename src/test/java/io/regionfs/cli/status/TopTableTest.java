@@ -14,21 +14,21 @@ class TopTableTest {
       Json.convert(
           Json.parseObject(
               """
-          {"time": 0, "metadata": {"reachable": true, "leader": "10.0.0.1:7470", "inodes": 12},
-           "hosts": [
-            {"name": "a", "state": "up", "usedBytes": 1048576, "lentBytes": 4194304,
-             "reads": {"rate": 10.0, "meanMicros": 70, "mostMicros": 128}, "readBytes": 40960,
-             "cacheReadBytes": 40960, "loadedBytes": 2048,
-             "writes": {"rate": 0.5, "meanMicros": 1500}, "others": {"rate": 3.0, "meanMicros": 9}},
-            {"name": "b", "state": "up", "usedBytes": 0, "lentBytes": 4194304,
-             "reads": {"rate": 200000.0, "meanMicros": 5}, "readBytes": 9, "diskReadBytes": 8192},
-            {"name": "c", "state": "down"}],
-           "files": [{"host": "a", "inode": 5, "path": "/x\\u001b[31m\\ny\\u202e<b>", "reads": 1.0},
-                     {"host": "a", "inode": 6, "path": null, "storedAt": ["b"], "cachedAt": ["a", "c"]}],
-               "caches": [{"kind": "evicting", "directory": "/cc", "hits": 199, "misses": 1, "evictions": 12},
-                          {"kind": "replicas", "directory": null}],
-           "trouble": [{"host": "c", "text": "is down", "cure": "mount there"}]}
-          """),
+              {"time": 0, "metadata": {"reachable": true, "leader": "10.0.0.1:7470", "inodes": 12},
+               "hosts": [
+                {"name": "a", "state": "up", "usedBytes": 1048576, "lentBytes": 4194304,
+                 "reads": {"rate": 10.0, "meanMicros": 70, "mostMicros": 128}, "readBytes": 40960,
+                 "cacheReadBytes": 40960, "loadedBytes": 2048,
+                 "writes": {"rate": 0.5, "meanMicros": 1500}, "others": {"rate": 3.0, "meanMicros": 9}},
+                {"name": "b", "state": "up", "usedBytes": 0, "lentBytes": 4194304,
+                 "reads": {"rate": 200000.0, "meanMicros": 5}, "readBytes": 9, "diskReadBytes": 8192},
+                {"name": "c", "state": "down"}],
+               "files": [{"host": "a", "inode": 5, "path": "/x\\u001b[31m\\ny\\u202e<b>", "reads": 1.0},
+                         {"host": "a", "inode": 6, "path": null, "storedAt": ["b"], "cachedAt": ["a", "c"]}],
+                   "caches": [{"kind": "evicting", "directory": "/cc", "hits": 199, "misses": 1, "evictions": 12},
+                              {"kind": "replicas", "directory": null}],
+               "trouble": [{"host": "c", "text": "is down", "cure": "mount there"}]}
+              """),
           ActivityReply.class);
 
   private static List<String> texts(TopTable.Order order, boolean reverse, int skip) {
@@ -64,12 +64,11 @@ class TopTableTest {
   @Test
   void aRowFitsATerminalOf80Columns() {
     assertThat(texts(TopTable.Order.NAME, false, 0))
-        .anySatisfy(
-            line ->
-                assertThat(line)
-                    .startsWith("a ")
-                    .containsSubsequence("1.0M", "25", "10", "40.0K", "70us", "0.5", "1.5ms", "9us")
-                    .hasSizeLessThanOrEqualTo(80))
+        .anySatisfy(line ->
+            assertThat(line)
+                .startsWith("a ")
+                .containsSubsequence("1.0M", "25", "10", "40.0K", "70us", "0.5", "1.5ms", "9us")
+                .hasSizeLessThanOrEqualTo(80))
         .anySatisfy(line -> assertThat(line).startsWith("b ").contains("200k"))
         .containsSequence("TROUBLE c is down", "     -> mount there");
   }

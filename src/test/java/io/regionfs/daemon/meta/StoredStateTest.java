@@ -77,11 +77,10 @@ class StoredStateTest {
     try (RaftLog log = RaftLog.open(MetadataReplica.alone(state, identity), replica)) {
       Polling.await(() -> log.leadership().leads());
       use.use(log);
-      replica.read(
-          namespace -> {
-            look.accept(namespace);
-            return true;
-          });
+      replica.read(namespace -> {
+        look.accept(namespace);
+        return true;
+      });
     }
   }
 
@@ -288,14 +287,13 @@ class StoredStateTest {
           .query(Query.newBuilder().setXattrNamesOf(entry.getInode()).build())
           .getNames()
           .getNamesList()
-          .forEach(
-              xattr -> {
-                XattrQuery query =
-                    XattrQuery.newBuilder().setInode(entry.getInode()).setName(xattr).build();
-                Reply value = state.query(Query.newBuilder().setXattr(query).build());
-                text.append(' ').append(xattr.toString(StandardCharsets.UTF_8)).append('=');
-                text.append(value.getValue().size()).append('#').append(hash(value));
-              });
+          .forEach(xattr -> {
+            XattrQuery query =
+                XattrQuery.newBuilder().setInode(entry.getInode()).setName(xattr).build();
+            Reply value = state.query(Query.newBuilder().setXattr(query).build());
+            text.append(' ').append(xattr.toString(StandardCharsets.UTF_8)).append('=');
+            text.append(value.getValue().size()).append('#').append(hash(value));
+          });
       text.append('\n');
       if (entry.getType() == FileType.FILE_TYPE_DIRECTORY) {
         add(state, entry.getInode(), name, text);

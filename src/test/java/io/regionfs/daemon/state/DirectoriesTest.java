@@ -49,14 +49,11 @@ class DirectoriesTest {
   @Test
   void severalProcessesMakeTheSameDirectory(@TempDir Path top) {
     IntStream.range(0, 200)
-        .forEach(
-            round ->
-                IntStream.range(0, 8)
-                    .parallel()
-                    .forEach(
-                        process ->
-                            assertThat(Directories.makePrivate(top.resolve("run" + round)))
-                                .isDirectory()));
+        .forEach(round ->
+            IntStream.range(0, 8)
+                .parallel()
+                .forEach(process ->
+                    assertThat(Directories.makePrivate(top.resolve("run" + round))).isDirectory()));
   }
 
   @Test

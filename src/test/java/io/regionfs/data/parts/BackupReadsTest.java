@@ -47,7 +47,7 @@ class BackupReadsTest {
     try (RegionBytes writer = new RegionBytes(homes.regionsAt(ONE));
         Region file = homes.regionsAt(ONE).open(inode, ONE, false)) {
       writer.write(file, 0, BYTES);
-      var unused = homes.host(ONE).metadata().close(inode, file.finalStat());
+      var _ = homes.host(ONE).metadata().close(inode, file.finalStat());
     }
     return inode;
   }

@@ -214,14 +214,13 @@ class FurtherPartTest {
     homes.leaveFree(THREE, FREE - MIB);
     homes.awaitFigures();
     CompletableFuture<Reply> frozen = new CompletableFuture<>();
-    var unused =
-        homes.network.intercept(
-            (call, responder, next) ->
-                next.handle(
-                    call.request(),
-                    reply ->
-                        responder.reply(
-                            reply.hasNodes() && !frozen.complete(reply) ? frozen.join() : reply)));
+    var _ =
+        homes.network.intercept((call, responder, next) ->
+            next.handle(
+                call.request(),
+                reply ->
+                    responder.reply(
+                        reply.hasNodes() && !frozen.complete(reply) ? frozen.join() : reply)));
     assertThat(homes.outsider.metadata().nodes()).hasSize(3);
     homes.leaveFree(TWO, 0);
 
@@ -235,7 +234,7 @@ class FurtherPartTest {
   void aHostThatIsBeingDrainedGetsNoPart() {
     appendBlocks(0, 10);
     for (NodeId host : List.of(TWO, THREE)) {
-      var unused = homes.call(host, HomeCall.newBuilder().setTakeNoFiles(true));
+      var _ = homes.call(host, HomeCall.newBuilder().setTakeNoFiles(true));
     }
 
     assertThatThrownBy(() -> appendBlocks(10, 11)).hasMessageContaining("ENOSPC");
@@ -247,13 +246,12 @@ class FurtherPartTest {
     int length = 100_000;
     Map<Long, Integer> appended = new ConcurrentHashMap<>();
     var home =
-        homes.cluster.runInBackground(
-            () -> {
-              for (int i = 0; i < 120; i++) {
-                appended.put(ones.append(atOne, RegionBytes.pattern(length, i)), i);
-                homes.pause(Duration.ofMillis(5));
-              }
-            });
+        homes.cluster.runInBackground(() -> {
+          for (int i = 0; i < 120; i++) {
+            appended.put(ones.append(atOne, RegionBytes.pattern(length, i)), i);
+            homes.pause(Duration.ofMillis(5));
+          }
+        });
     for (int i = 120; i < 240; i++) {
       appended.put(others.append(elsewhere, RegionBytes.pattern(length, i)), i);
     }
@@ -261,12 +259,11 @@ class FurtherPartTest {
 
     assertThat(atOne.stat().size()).isEqualTo(240L * length);
     assertThat(appended).hasSize(240);
-    appended.forEach(
-        (offset, i) ->
-            assertThat(
-                    Arrays.mismatch(
-                        others.read(elsewhere, offset, length), RegionBytes.pattern(length, i)))
-                .isEqualTo(-1));
+    appended.forEach((offset, i) ->
+        assertThat(
+                Arrays.mismatch(
+                    others.read(elsewhere, offset, length), RegionBytes.pattern(length, i)))
+            .isEqualTo(-1));
   }
 
   @Test
@@ -297,14 +294,13 @@ class FurtherPartTest {
     appendBlocks(0, 10);
     ones.write(atOne, 9 * MIB, block(99));
     var changes =
-        homes.network.record(
-            call ->
-                call.from().equals("outsider") && call.request().getOperation().hasChangeLayout());
+        homes.network.record(call ->
+            call.from().equals("outsider") && call.request().getOperation().hasChangeLayout());
     Runnable arrive = homes.network.hold(changes::contains);
     var append = homes.cluster.runInBackground(() -> appendBlocks(10, 11));
     homes.cluster.eventually(() -> assertThat(changes).isNotEmpty());
 
-    var unused = changeLayout(layout()); // as one who has waited long enough
+    var _ = changeLayout(layout()); // as one who has waited long enough
     ones.write(atOne, 9 * MIB, block(9));
     arrive.run();
     homes.cluster.join(append);
@@ -317,7 +313,7 @@ class FurtherPartTest {
   void aLateWriterDoesNotHarmTheFileThatHasMovedToItsTarget() {
     appendBlocks(0, 2);
     long next = layout().version() + 1;
-    var unused = fourth.fence(inode, ONE, next);
+    var _ = fourth.fence(inode, ONE, next);
     try (Region part = fourth.beginPart(inode, TWO, next, 0)) {
       var raised = changeLayout(layout()); // as one who has waited long enough
       assertThat(homes.move(inode, ONE, TWO)).isEmpty();
@@ -352,7 +348,7 @@ class FurtherPartTest {
   void thePartOfAWriterThatDiesAfterItsCommitIsUsedAndTheTailIsFreed() {
     appendBlocks(0, 2);
     long next = layout().version() + 1;
-    var unused = fourth.fence(inode, ONE, next);
+    var _ = fourth.fence(inode, ONE, next);
     try (Region part = fourth.beginPart(inode, TWO, next, MIB)) {
       others.write(part, MIB, block(1));
     }
@@ -369,7 +365,7 @@ class FurtherPartTest {
   @Test
   void aFenceOfAHostThatHasDiedIsUndone() {
     appendBlocks(0, 1);
-    var unused = fourth.fence(inode, ONE, layout().version() + 1);
+    var _ = fourth.fence(inode, ONE, layout().version() + 1);
 
     assertBlocks(ones, atOne, 1);
 

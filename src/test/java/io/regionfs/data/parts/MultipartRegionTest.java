@@ -194,13 +194,12 @@ class MultipartRegionTest {
   void aReaderAtTheEndSeesOnlyWhatWasAppended() {
     byte[] line = RegionBytes.pattern(1000, 1);
     var writer =
-        homes.cluster.runInBackground(
-            () -> {
-              for (int i = 0; i < 600; i++) {
-                long unused = ones.append(atOne, line);
-                homes.pause(Duration.ofMillis(1));
-              }
-            });
+        homes.cluster.runInBackground(() -> {
+          for (int i = 0; i < 600; i++) {
+            var _ = ones.append(atOne, line);
+            homes.pause(Duration.ofMillis(1));
+          }
+        });
     for (long at = 0; at < 600L * line.length; ) {
       byte[] read = others.read(elsewhere, at, 8192);
       assertThat(read).doesNotContain((byte) 0);
@@ -266,9 +265,10 @@ class MultipartRegionTest {
           }
           survived = dying.survives(steps, change.action);
 
-          byte[] now = atOne.stat().size() == end ? before : change.after;
+          boolean unchanged = atOne.stat().size() == end;
+          byte[] now = unchanged ? before : change.after;
           String where = change.name + " for " + steps + " steps, growth " + growth;
-          assertThat(survived && now == before).as(where).isFalse();
+          assertThat(survived && unchanged).as(where).isFalse();
           assertNothingBeyond(now, growth, where);
         }
       }

@@ -105,14 +105,13 @@ class ReplicatedStripesTest {
     byte[] line = RegionBytes.pattern(STRIPE + 1000, 1);
     AtomicBoolean moving = new AtomicBoolean(true);
     CompletableFuture<Integer> lines =
-        homes.cluster.inBackground(
-            () -> {
-              int count = 0;
-              for (; moving.get() && count < 100; count++) {
-                assertThat(bytes.append(file, line)).isEqualTo((long) count * line.length);
-              }
-              return count;
-            });
+        homes.cluster.inBackground(() -> {
+          int count = 0;
+          for (; moving.get() && count < 100; count++) {
+            assertThat(bytes.append(file, line)).isEqualTo((long) count * line.length);
+          }
+          return count;
+        });
     for (int i = 0; i < 4; i++) {
       ReplicaSet first = layout().part(0);
       assertThat(homes.move(inode, first.primary(), first.inSync().get(0))).isEmpty();

@@ -13,7 +13,7 @@ final class Words {
   }
 
   static void put(RemoteMemory memory, long offset, long value) {
-    long unused = execute(memory, batch -> batch.writeWord(offset, value));
+    long _ = execute(memory, batch -> batch.writeWord(offset, value));
   }
 
   static long add(RemoteMemory memory, long offset, long delta) {

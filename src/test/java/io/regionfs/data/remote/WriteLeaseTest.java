@@ -141,13 +141,12 @@ class WriteLeaseTest {
   @Test
   void copiesAreEqualAfterItHasEndedInTheMiddleOfWrites() {
     AtomicInteger written = new AtomicInteger();
-    atWriter(
-        (bytes, region) -> {
-          while (true) {
-            int number = written.getAndIncrement();
-            bytes.write(region, number % 64 * (long) BLOCK, block(number));
-          }
-        });
+    atWriter((bytes, region) -> {
+      while (true) {
+        int number = written.getAndIncrement();
+        bytes.write(region, number % 64 * (long) BLOCK, block(number));
+      }
+    });
     homes.cluster.await(() -> written.get() >= 100, () -> "the writer hangs");
     homes.pause(Duration.ofMillis(2));
     homes.kill(writer);
@@ -167,13 +166,12 @@ class WriteLeaseTest {
     homes
         .host(writer)
         .process()
-        .execute(
-            () -> {
-              try (RegionBytes bytes = new RegionBytes(regions);
-                  Region region = regions.open(inode, ONE, false)) {
-                program.accept(bytes, region);
-              }
-            });
+        .execute(() -> {
+          try (RegionBytes bytes = new RegionBytes(regions);
+              Region region = regions.open(inode, ONE, false)) {
+            program.accept(bytes, region);
+          }
+        });
   }
 
   /** Writes until the lease is there. Nobody else has read the region. */
@@ -229,15 +227,14 @@ class WriteLeaseTest {
   @Test
   void whatWasReadStaysWhenTheWriterAndThenTheHomeEnd() {
     AtomicBoolean cut = new AtomicBoolean();
-    atWriter(
-        (bytes, region) -> {
-          bytes.write(region, 0, new byte[10 * BLOCK]);
-          takeExclusiveLease(bytes, region);
-          var unused = cutFromCopy();
-          cut.set(true);
-          bytes.write(region, 5L * BLOCK + 7, block(1));
-          throw new AssertionError("the write has ended without the copy");
-        });
+    atWriter((bytes, region) -> {
+      bytes.write(region, 0, new byte[10 * BLOCK]);
+      takeExclusiveLease(bytes, region);
+      var _ = cutFromCopy();
+      cut.set(true);
+      bytes.write(region, 5L * BLOCK + 7, block(1));
+      throw new AssertionError("the write has ended without the copy");
+    });
     homes.cluster.await(cut::get, () -> "the writer hangs");
     homes.cluster.pass(A_WHILE);
     homes.kill(writer);
@@ -279,13 +276,12 @@ class WriteLeaseTest {
       Runnable heal = cutFromCopy();
       CompletableFuture<Thread> program = new CompletableFuture<>();
       var write =
-          homes.cluster.runInBackground(
-              () -> {
-                program.complete(Thread.currentThread());
-                assertThatThrownBy(() -> bytes.write(region, 0, block(1)))
-                    .isInstanceOfSatisfying(
-                        FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EINTR));
-              });
+          homes.cluster.runInBackground(() -> {
+            program.complete(Thread.currentThread());
+            assertThatThrownBy(() -> bytes.write(region, 0, block(1)))
+                .isInstanceOfSatisfying(
+                    FsException.class, e -> assertThat(e.errno()).isEqualTo(Errno.EINTR));
+          });
       homes.cluster.pass(A_WHILE);
       homes.cluster.join(program).interrupt();
       homes.cluster.join(write);

@@ -49,7 +49,7 @@ class DeferredClosesTest {
 
   private NodeHost add(String... mountOptions) {
     cluster.addAll(1, 64 << 20, mountOptions);
-    return cluster.nodes.get(cluster.nodes.size() - 1);
+    return cluster.nodes.getLast();
   }
 
   private static Files files(NodeHost node) {

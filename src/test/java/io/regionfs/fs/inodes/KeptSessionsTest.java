@@ -68,11 +68,10 @@ class KeptSessionsTest {
     NodeHost[] hosts = inTurn ? new NodeHost[] {home, writer} : new NodeHost[] {writer};
     rewriteInTurn(hosts);
     List<Network.Call> calls =
-        cluster.network.record(
-            call ->
-                call.request().hasOperation()
-                    || call.request().getHome().hasAttach()
-                    || (call.request().hasQuery() && !call.request().getQuery().hasNodes()));
+        cluster.network.record(call ->
+            call.request().hasOperation()
+                || call.request().getHome().hasAttach()
+                || (call.request().hasQuery() && !call.request().getQuery().hasNodes()));
 
     rewriteInTurn(hosts);
 

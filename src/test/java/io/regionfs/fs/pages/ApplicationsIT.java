@@ -198,24 +198,24 @@ class ApplicationsIT extends CommonCluster {
     String fill =
         open.formatted("True")
             + """
-              for n in range(20):
-                  with e.begin(write=True) as t:
-                      for i in range(n, 6000, 20):
-                          t.put(b'%08d' % (i * 7919 % 100003), b'v' * (i % 700))
-                      for i in range(n, 6000, 60):
-                          t.delete(b'%08d' % (i * 7919 % 100003))
-              e.sync(True)
-              e.close()
-              """;
+            for n in range(20):
+                with e.begin(write=True) as t:
+                    for i in range(n, 6000, 20):
+                        t.put(b'%08d' % (i * 7919 % 100003), b'v' * (i % 700))
+                    for i in range(n, 6000, 60):
+                        t.delete(b'%08d' % (i * 7919 % 100003))
+            e.sync(True)
+            e.close()
+            """;
     String show =
         open.formatted("False")
             + """
-              h = hashlib.sha256()
-              with e.begin() as t:
-                  for k, v in t.cursor():
-                      h.update(k + b'=' + v)
-                  print(t.stat(), h.hexdigest())
-              """;
+            h = hashlib.sha256()
+            with e.begin() as t:
+                for k, v in t.cursor():
+                    h.update(k + b'=' + v)
+                print(t.stat(), h.hexdigest())
+            """;
     MappedPlaces.compare(
         cluster,
         "lmdb-writemap",

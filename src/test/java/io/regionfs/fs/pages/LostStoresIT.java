@@ -90,7 +90,7 @@ class LostStoresIT extends SharedCluster {
       Process program =
           cluster.shell.startWithInput(storing(directory.resolve("array"), pages, ending));
       try {
-        int unused = program.getInputStream().read(); // until it has stored, or ended
+        var _ = program.getInputStream().read(); // until it has stored, or ended
         Shell.Result saved = save(directory);
         if (pages == FITTING_PAGES) {
           saved.succeeded();

@@ -72,15 +72,14 @@ public class TwinsTest {
     Set<Long> old = new TreeSet<>();
     model
         .entrySet()
-        .removeIf(
-            entry -> {
-              long page = entry.getKey();
-              boolean gone = page >= first && page < end && entry.getValue()[1] < before;
-              if (gone) {
-                old.add(entry.getValue()[0]);
-              }
-              return gone;
-            });
+        .removeIf(entry -> {
+          long page = entry.getKey();
+          boolean gone = page >= first && page < end && entry.getValue()[1] < before;
+          if (gone) {
+            old.add(entry.getValue()[0]);
+          }
+          return gone;
+        });
     given.clear();
     twins.forget(first, end, before, pages -> given.addAll(set(pages)));
     assertThat(given).isEqualTo(old);
@@ -88,9 +87,8 @@ public class TwinsTest {
 
   private void zeroed(long from) {
     twins.zeroed(from, Long.MAX_VALUE);
-    model.forEach(
-        (page, twin) ->
-            twin[2] = Math.min(twin[2], Math.max(0, Math.min(PAGE, from - page * PAGE))));
+    model.forEach((page, twin) ->
+        twin[2] = Math.min(twin[2], Math.max(0, Math.min(PAGE, from - page * PAGE))));
   }
 
   @Test

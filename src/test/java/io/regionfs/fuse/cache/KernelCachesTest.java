@@ -268,12 +268,11 @@ public class KernelCachesTest {
       }
     }
     Set<Long> kept = new HashSet<>();
-    until.forEach(
-        (inode, end) -> {
-          if (end - now.get() > 0) {
-            kept.add(inode);
-          }
-        });
+    until.forEach((inode, end) -> {
+      if (end - now.get() > 0) {
+        kept.add(inode);
+      }
+    });
     host.listener().forgetAll();
     Set<Long> told = new HashSet<>();
     channel.notifier.forEach(notice -> told.add(notice.getLong(16)));

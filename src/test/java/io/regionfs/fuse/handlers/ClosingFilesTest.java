@@ -35,7 +35,7 @@ class ClosingFilesTest {
 
     Runnable release =
         () -> {
-          var unused = CompletableFuture.runAsync(() -> closing.onReleased(FILE, HOLDER));
+          var _ = CompletableFuture.runAsync(() -> closing.onReleased(FILE, HOLDER));
         };
 
     assertThat(ask(closing, ASKER, release)).isEqualTo(2);
@@ -50,7 +50,7 @@ class ClosingFilesTest {
     closing.onUnflushed(FILE, HOLDER, () -> true);
     Runnable release =
         () -> {
-          var unused = CompletableFuture.runAsync(() -> closing.onReleased(FILE, HOLDER));
+          var _ = CompletableFuture.runAsync(() -> closing.onReleased(FILE, HOLDER));
         };
 
     assertThat(ask(closing, ASKER, release)).isEqualTo(3);
@@ -63,7 +63,7 @@ class ClosingFilesTest {
 
     Runnable release =
         () -> {
-          var unused = CompletableFuture.runAsync(() -> closing.onReleased(FILE, HOLDER));
+          var _ = CompletableFuture.runAsync(() -> closing.onReleased(FILE, HOLDER));
         };
 
     assertThat(ask(closing, ASKER, release)).isEqualTo(2);

@@ -124,10 +124,9 @@ public class LocksIT extends FuseMountFixture {
     return (int)
         Thread.getAllStackTraces().entrySet().stream()
             .filter(entry -> entry.getKey().getName().startsWith("fuse-lock-"))
-            .filter(
-                entry ->
-                    List.of(entry.getValue()).stream()
-                        .anyMatch(frame -> frame.getClassName().equals(LockWait.class.getName())))
+            .filter(entry ->
+                List.of(entry.getValue()).stream()
+                    .anyMatch(frame -> frame.getClassName().equals(LockWait.class.getName())))
             .count();
   }
 

@@ -9,7 +9,6 @@ import io.regionfs.fuse.RequestBuilder;
 import io.regionfs.fuse.protocol.FuseLimits;
 import io.regionfs.fuse.protocol.Opcode;
 import io.regionfs.fuse.protocol.Request;
-import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -39,7 +38,7 @@ class EstaleRetriesTest {
       new MemoryFileSystem() {
         @Override
         public void keep(InodeId file) {
-          Attributes unused = attributes(file);
+          var _ = attributes(file);
           kept.add(file);
         }
       };

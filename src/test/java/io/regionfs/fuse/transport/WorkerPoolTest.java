@@ -151,9 +151,8 @@ public class WorkerPoolTest {
     // A stopped process keeps its signals pending, as one that waits for an answer does.
     Process program = new ProcessBuilder("sh", "-c", "kill -STOP $$").start();
     try {
-      Polling.await(
-          () ->
-              Files.readString(Path.of("/proc/" + program.pid() + "/status")).contains("stopped"));
+      Polling.await(() ->
+          Files.readString(Path.of("/proc/" + program.pid() + "/status")).contains("stopped"));
       askAs(ProcessHandle.current().pid(), 2);
       askAs(0, 4);
       askAs(program.pid(), 6);

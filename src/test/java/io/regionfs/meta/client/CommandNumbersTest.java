@@ -32,14 +32,13 @@ class CommandNumbersTest {
       }
     }
     Thread waiting =
-        new Thread(
-            () -> {
-              try {
-                sequences.end(sequences.begin());
-              } catch (InterruptedException e) {
-                throw new IllegalStateException(e);
-              }
-            });
+        new Thread(() -> {
+          try {
+            sequences.end(sequences.begin());
+          } catch (InterruptedException e) {
+            throw new IllegalStateException(e);
+          }
+        });
     waiting.start();
     Polling.await(() -> waiting.getState() == Thread.State.TIMED_WAITING);
     assertThat(sequences.acknowledged()).isZero();

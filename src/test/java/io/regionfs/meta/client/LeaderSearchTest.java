@@ -85,15 +85,14 @@ class LeaderSearchTest {
   private static CompletableFuture<Void> inBackground(Runnable task) {
     CompletableFuture<Void> done = new CompletableFuture<>();
     Thread thread =
-        new Thread(
-            () -> {
-              try {
-                task.run();
-                done.complete(null);
-              } catch (RuntimeException e) {
-                done.completeExceptionally(e);
-              }
-            });
+        new Thread(() -> {
+          try {
+            task.run();
+            done.complete(null);
+          } catch (RuntimeException e) {
+            done.completeExceptionally(e);
+          }
+        });
     thread.setDaemon(true);
     thread.start();
     return done;
@@ -234,11 +233,10 @@ class LeaderSearchTest {
     refused(Errno.EINTR, this::ask);
     CompletableFuture<Thread> thread = new CompletableFuture<>();
     CompletableFuture<Void> call =
-        inBackground(
-            () -> {
-              thread.complete(Thread.currentThread());
-              ask();
-            });
+        inBackground(() -> {
+          thread.complete(Thread.currentThread());
+          ask();
+        });
     await(() -> replicas.stream().anyMatch(replica -> !replica.requests.isEmpty()));
     thread.join().interrupt();
     refused(Errno.EINTR, () -> joined(call));

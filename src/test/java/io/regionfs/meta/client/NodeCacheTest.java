@@ -263,33 +263,32 @@ class NodeCacheTest {
     for (int t = 0; t < 4; t++) {
       Random random = new Random(seed + t);
       threads.add(
-          new Thread(
-              () -> {
-                while (!over.get() && failures.isEmpty()) {
-                  int i = 1 + random.nextInt(inodes);
-                  InodeId inode = new InodeId(i);
-                  long least = seen.get(i);
-                  Long hit = version(inode);
-                  long read;
-                  if (hit == null) {
-                    Question question = cache.question();
-                    long now;
-                    synchronized (server) { // the grant goes with the answer
-                      now = term.get();
-                      read = server.get(i);
-                    }
-                    LockSupport.parkNanos(1);
-                    fill(question, now, inode, read);
-                  } else {
-                    read = hit;
-                    hits.incrementAndGet();
-                  }
-                  if (read < least) {
-                    failures.add("inode " + i + ": " + read + " after " + least);
-                  }
-                  seen.accumulateAndGet(i, read, Math::max);
+          new Thread(() -> {
+            while (!over.get() && failures.isEmpty()) {
+              int i = 1 + random.nextInt(inodes);
+              InodeId inode = new InodeId(i);
+              long least = seen.get(i);
+              Long hit = version(inode);
+              long read;
+              if (hit == null) {
+                Question question = cache.question();
+                long now;
+                synchronized (server) { // the grant goes with the answer
+                  now = term.get();
+                  read = server.get(i);
                 }
-              }));
+                LockSupport.parkNanos(1);
+                fill(question, now, inode, read);
+              } else {
+                read = hit;
+                hits.incrementAndGet();
+              }
+              if (read < least) {
+                failures.add("inode " + i + ": " + read + " after " + least);
+              }
+              seen.accumulateAndGet(i, read, Math::max);
+            }
+          }));
     }
     threads.forEach(Thread::start);
     Random random = new Random(seed - 1);

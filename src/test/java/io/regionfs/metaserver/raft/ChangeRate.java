@@ -143,12 +143,11 @@ public final class ChangeRate {
   private static CompletableFuture<Void> call(MetadataService service, Request request) {
     CompletableFuture<Reply> answer = new CompletableFuture<>();
     service.handle(request, answer::complete);
-    return answer.thenAccept(
-        reply -> {
-          if (reply.getErrno() != 0) {
-            throw new IllegalStateException(reply.toString());
-          }
-        });
+    return answer.thenAccept(reply -> {
+      if (reply.getErrno() != 0) {
+        throw new IllegalStateException(reply.toString());
+      }
+    });
   }
 
   private static final AtomicLong NUMBERS = new AtomicLong();
@@ -164,15 +163,14 @@ public final class ChangeRate {
     for (int caller = 0; caller < CALLERS; caller++) {
       long offset = caller;
       counts.add(
-          callers.submit(
-              () -> {
-                long made = 0;
-                while (System.nanoTime() < end) {
-                  change.apply(first + made * CALLERS + offset).join();
-                  made++;
-                }
-                return made;
-              }));
+          callers.submit(() -> {
+            long made = 0;
+            while (System.nanoTime() < end) {
+              change.apply(first + made * CALLERS + offset).join();
+              made++;
+            }
+            return made;
+          }));
     }
     long total = 0;
     long most = 0;

@@ -230,10 +230,8 @@ class RaftGroupTest {
     }
     RaftOptions own = cluster.options(1);
     cluster.closeAll();
-    assertThatThrownBy(
-            () ->
-                cluster.open(
-                    RaftOptions.of(1, own.replicas(), Role.FOUNDER, own.directory(), "other")))
+    assertThatThrownBy(() ->
+            cluster.open(RaftOptions.of(1, own.replicas(), Role.FOUNDER, own.directory(), "other")))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("cluster test")
         .hasMessageContaining("cluster other");

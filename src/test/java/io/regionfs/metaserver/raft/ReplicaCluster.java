@@ -83,7 +83,7 @@ final class ReplicaCluster implements AutoCloseable {
 
   /** The size of a replica's disk. Writes beyond it do not fail. */
   AtomicLong diskBytes(int id) {
-    return diskBytes.computeIfAbsent(id, unused -> new AtomicLong(Long.MAX_VALUE));
+    return diskBytes.computeIfAbsent(id, _ -> new AtomicLong(Long.MAX_VALUE));
   }
 
   long usedBytes(int id) {

@@ -92,11 +92,10 @@ class SnapshotsTest {
 
       cluster.agree();
       Path own = cluster.dropLog(added);
-      Polling.awaitPassed(
-          () ->
-              assertThat(own.resolveSibling(".").toFile().list())
-                  .as("the fetched one is deleted")
-                  .hasSize(1));
+      Polling.awaitPassed(() ->
+          assertThat(own.resolveSibling(".").toFile().list())
+              .as("the fetched one is deleted")
+              .hasSize(1));
     }
   }
 

@@ -37,7 +37,7 @@ class EvictionIndexTest {
 
   private void change(SetAttributes.Builder change) {
     inode(tree.set(change.setInode(file)));
-    index.applied(tree.namespace, tree.history.get(tree.history.size() - 1), new Changes());
+    index.applied(tree.namespace, tree.history.getLast(), new Changes());
   }
 
   @Test

@@ -131,7 +131,7 @@ class ExportsTest {
     List<Export> first = exports(query);
     assertThat(first).hasSize(ExportCommands.MOST_AT_ONCE);
     assertThat(tree.namespace.query(query.build()).getExports().getMore()).isTrue();
-    query.setExportsAfter(first.get(first.size() - 1).getInode());
+    query.setExportsAfter(first.getLast().getInode());
     assertThat(exports(query)).hasSize(3).doesNotContainAnyElementsOf(first);
     assertThat(tree.namespace.query(query.build()).getExports().getMore()).isFalse();
   }

@@ -93,10 +93,8 @@ public final class LockTable {
 
   private boolean isHeld(FileLock wanted) {
     return of(tree.namespace, wanted.getInode()).getHeldList().stream()
-        .filter(
-            held ->
-                LockOwner.of(held).equals(LockOwner.of(wanted))
-                    && held.getKind() == wanted.getKind())
+        .filter(held ->
+            LockOwner.of(held).equals(LockOwner.of(wanted)) && held.getKind() == wanted.getKind())
         .anyMatch(
             held -> held.getFirst() <= wanted.getFirst() && held.getLast() >= wanted.getLast());
   }

@@ -139,19 +139,18 @@ class NamespacePropertiesTest {
       // The home's time of the last write counts, be it earlier: see utimensat(2).
       boolean settles = operation.hasSettle() || operation.hasClose() || operation.hasCloseFiles();
       views(namespace)
-          .forEach(
-              (inode, view) -> {
-                Attributes now = view.attributes;
-                Attributes then = last.put(inode, now);
-                if (then != null && inode != Tree.ROOT) {
-                  assertThat(now.getBtime()).isEqualTo(then.getBtime());
-                }
-                if (then != null) {
-                  assertThat(nanos(now.getCtime())).isGreaterThanOrEqualTo(nanos(then.getCtime()));
-                  assertThat(nanos(now.getAtime())).isGreaterThanOrEqualTo(nanos(then.getAtime()));
-                  assertThat(settles || nanos(now.getMtime()) >= nanos(then.getMtime())).isTrue();
-                }
-              });
+          .forEach((inode, view) -> {
+            Attributes now = view.attributes;
+            Attributes then = last.put(inode, now);
+            if (then != null && inode != Tree.ROOT) {
+              assertThat(now.getBtime()).isEqualTo(then.getBtime());
+            }
+            if (then != null) {
+              assertThat(nanos(now.getCtime())).isGreaterThanOrEqualTo(nanos(then.getCtime()));
+              assertThat(nanos(now.getAtime())).isGreaterThanOrEqualTo(nanos(then.getAtime()));
+              assertThat(settles || nanos(now.getMtime()) >= nanos(then.getMtime())).isTrue();
+            }
+          });
     }
   }
 
@@ -224,7 +223,7 @@ class NamespacePropertiesTest {
     Map<Long, View> views = views(namespace);
     List<Map.Entry<String, Long>> todo = new ArrayList<>(List.of(Map.entry("", Tree.ROOT)));
     while (!todo.isEmpty()) {
-      Map.Entry<String, Long> next = todo.remove(todo.size() - 1);
+      Map.Entry<String, Long> next = todo.removeLast();
       View view = Objects.requireNonNull(views.get(next.getValue()));
       paths.put(next.getKey(), view.attributes);
       for (DirectoryEntry name : view.names) {
@@ -253,10 +252,9 @@ class NamespacePropertiesTest {
       assertThat(seen).as("after %s", alone).isEqualTo(model.paths());
       paths(namespace)
           .values()
-          .forEach(
-              attributes ->
-                  assertThat(List.of(attributes.getMode(), attributes.getUid()))
-                      .isEqualTo(model.modeAndOwner(attributes.getInode())));
+          .forEach(attributes ->
+              assertThat(List.of(attributes.getMode(), attributes.getUid()))
+                  .isEqualTo(model.modeAndOwner(attributes.getInode())));
     }
   }
 }

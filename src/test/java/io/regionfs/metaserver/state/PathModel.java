@@ -129,12 +129,11 @@ final class PathModel {
   }
 
   private void addBelow(String path, long directory, Map<String, Long> paths) {
-    names.forEach(
-        (key, inode) -> {
-          if (key.directory == directory) {
-            paths.put(path + "/" + key.name, inode);
-            addBelow(path + "/" + key.name, inode, paths);
-          }
-        });
+    names.forEach((key, inode) -> {
+      if (key.directory == directory) {
+        paths.put(path + "/" + key.name, inode);
+        addBelow(path + "/" + key.name, inode, paths);
+      }
+    });
   }
 }

@@ -34,11 +34,10 @@ class QuotaPropertiesTest {
       namespace.apply(command);
       Map<Quota, Use> counted = count(namespace.inodes());
       Map<Quota, Use> used = used(namespace);
-      used.forEach(
-          (quota, use) ->
-              assertThat(use)
-                  .as("%s after %s", quota.record(), command)
-                  .isEqualTo(counted.getOrDefault(quota, Use.NONE)));
+      used.forEach((quota, use) ->
+          assertThat(use)
+              .as("%s after %s", quota.record(), command)
+              .isEqualTo(counted.getOrDefault(quota, Use.NONE)));
       if (mustKeepLimits(command)) {
         used.forEach((quota, use) -> checkLimit(quota, before.getOrDefault(quota, Use.NONE), use));
       }

@@ -87,12 +87,11 @@ final class RandomCommands {
         .list()
         .ofMaxSize(size)
         .withSizeDistribution(RandomDistribution.uniform())
-        .map(
-            commands -> {
-              List<Command> all = new ArrayList<>(BEGINNING);
-              all.addAll(commands);
-              return all;
-            });
+        .map(commands -> {
+          List<Command> all = new ArrayList<>(BEGINNING);
+          all.addAll(commands);
+          return all;
+        });
   }
 
   private static List<Command> beginning() {
@@ -119,15 +118,14 @@ final class RandomCommands {
     Arbitrary<Long> sequences = Arbitraries.longs().between(1, 100);
     return Combinators.combine(
             operations(), stamps, Arbitraries.of(0L, 0L, 0L, 7L, -8L), sequences, NUMBER)
-        .as(
-            (operation, stamp, client, sequence, back) ->
-                Command.newBuilder()
-                    .setStamp(Messages.time(stamp))
-                    .setClientId(client)
-                    .setSequence(client == 0 ? 0 : sequence)
-                    .setAcknowledged(client == 0 ? 0 : Math.max(0, sequence - 3 - back))
-                    .setOperation(operation)
-                    .build());
+        .as((operation, stamp, client, sequence, back) ->
+            Command.newBuilder()
+                .setStamp(Messages.time(stamp))
+                .setClientId(client)
+                .setSequence(client == 0 ? 0 : sequence)
+                .setAcknowledged(client == 0 ? 0 : Math.max(0, sequence - 3 - back))
+                .setOperation(operation)
+                .build());
   }
 
   static Arbitrary<Operation> operations() {
@@ -147,55 +145,48 @@ final class RandomCommands {
     Arbitrary<Operation> create =
         Combinators.combine(
                 PARENT, NAME, Arbitraries.of(1, 1, 1, 2, 2, 2, 3, 4, 7), NODE, NUMBER, NUMBER)
-            .as(
-                (parent, name, type, home, open, number) -> {
-                  FileType kind = FileType.forNumber(type);
-                  var made = Tree.creation(parent, name.toStringUtf8(), kind).setUid(home);
-                  if (kind == FileType.FILE_TYPE_FILE) {
-                    made.setHome(home);
-                    if (open == 4) {
-                      made.setExporter(Exporter.newBuilder().setPid(9).setStart(1));
-                    }
-                    if (open < 3) {
-                      made.setOpenBy(home).setOpenForWrite(open > 0);
-                      made.setUnnamed(number == 5).setLinkable(open > 0);
-                    }
-                  } else if (kind == FileType.FILE_TYPE_BLOCK_DEVICE) {
-                    made.setDevice(number);
-                  }
-                  return Operation.newBuilder().setCreate(made).build();
-                });
+            .as((parent, name, type, home, open, number) -> {
+              FileType kind = FileType.forNumber(type);
+              var made = Tree.creation(parent, name.toStringUtf8(), kind).setUid(home);
+              if (kind == FileType.FILE_TYPE_FILE) {
+                made.setHome(home);
+                if (open == 4) {
+                  made.setExporter(Exporter.newBuilder().setPid(9).setStart(1));
+                }
+                if (open < 3) {
+                  made.setOpenBy(home).setOpenForWrite(open > 0);
+                  made.setUnnamed(number == 5).setLinkable(open > 0);
+                }
+              } else if (kind == FileType.FILE_TYPE_BLOCK_DEVICE) {
+                made.setDevice(number);
+              }
+              return Operation.newBuilder().setCreate(made).build();
+            });
     Arbitrary<Operation> link =
         Combinators.combine(INODE, PARENT, NAME)
-            .as(
-                (inode, parent, name) ->
-                    Operation.newBuilder()
-                        .setLink(Link.newBuilder().setInode(inode).setParent(parent).setName(name))
-                        .build());
+            .as((inode, parent, name) ->
+                Operation.newBuilder()
+                    .setLink(Link.newBuilder().setInode(inode).setParent(parent).setName(name))
+                    .build());
     Arbitrary<Operation> remove =
         Combinators.combine(PARENT, NAME, FLAG)
-            .as(
-                (parent, name, directory) ->
-                    Operation.newBuilder()
-                        .setRemove(
-                            Remove.newBuilder()
-                                .setParent(parent)
-                                .setName(name)
-                                .setDirectory(directory))
-                        .build());
+            .as((parent, name, directory) ->
+                Operation.newBuilder()
+                    .setRemove(
+                        Remove.newBuilder().setParent(parent).setName(name).setDirectory(directory))
+                    .build());
     Arbitrary<Operation> rename =
         Combinators.combine(PARENT, NAME, PARENT, NAME, Arbitraries.of(0, 0, 0, 1, 2, 2))
-            .as(
-                (from, old, to, name, flags) ->
-                    Operation.newBuilder()
-                        .setRename(
-                            Rename.newBuilder()
-                                .setOldParent(from)
-                                .setOldName(old)
-                                .setNewParent(to)
-                                .setNewName(name)
-                                .setFlags(flags))
-                        .build());
+            .as((from, old, to, name, flags) ->
+                Operation.newBuilder()
+                    .setRename(
+                        Rename.newBuilder()
+                            .setOldParent(from)
+                            .setOldName(old)
+                            .setNewParent(to)
+                            .setNewName(name)
+                            .setFlags(flags))
+                    .build());
     return Arbitraries.frequencyOf(
         Tuple.of(4, create), Tuple.of(1, link), Tuple.of(2, remove), Tuple.of(2, rename));
   }
@@ -209,93 +200,78 @@ final class RandomCommands {
                 FLAG,
                 Arbitraries.of(0L, 1L, 3L, 8L, 20L),
                 Arbitraries.of(0L, 4L, 9L).injectNull(0.4))
-            .as(
-                (directory, user, ofUser, files, bytes) -> {
-                  SetQuota.Builder quota =
-                      SetQuota.newBuilder()
-                          .setDirectory(ofUser ? 0 : directory)
-                          .setUser(ofUser ? user : 0)
-                          .setMaxInodes(files);
-                  if (bytes != null) {
-                    quota.setMaxBytes(bytes);
-                  }
-                  return Operation.newBuilder().setSetQuota(quota).build();
-                });
+            .as((directory, user, ofUser, files, bytes) -> {
+              SetQuota.Builder quota =
+                  SetQuota.newBuilder()
+                      .setDirectory(ofUser ? 0 : directory)
+                      .setUser(ofUser ? user : 0)
+                      .setMaxInodes(files);
+              if (bytes != null) {
+                quota.setMaxBytes(bytes);
+              }
+              return Operation.newBuilder().setSetQuota(quota).build();
+            });
     Arbitrary<Operation> request =
         Combinators.combine(INODE, NUMBER, NUMBER, NUMBER, Arbitraries.of(0, 1, 2))
-            .as(
-                (inode, held, more, ahead, host) ->
-                    Operation.newBuilder()
-                        .setRequestAllowance(
-                            RequestAllowance.newBuilder()
-                                .setInode(inode)
-                                .setHost(host)
-                                .setHeld(held)
-                                .setLeast(held + more)
-                                .setMost(held + more + ahead))
-                        .build());
+            .as((inode, held, more, ahead, host) ->
+                Operation.newBuilder()
+                    .setRequestAllowance(
+                        RequestAllowance.newBuilder()
+                            .setInode(inode)
+                            .setHost(host)
+                            .setHeld(held)
+                            .setLeast(held + more)
+                            .setMost(held + more + ahead))
+                    .build());
     return Arbitraries.oneOf(set, request);
   }
 
   private static Arbitrary<Operation> layouts() {
     Arbitrary<PartRecord> part =
         Combinators.combine(NODE, NODE.set().ofMaxSize(1), NODE.set().ofMaxSize(1))
-            .as(
-                (primary, inSync, syncing) ->
-                    PartRecord.newBuilder()
-                        .setPrimary(primary)
-                        .addAllInSync(inSync)
-                        .addAllSyncing(syncing)
-                        .build());
+            .as((primary, inSync, syncing) ->
+                PartRecord.newBuilder()
+                    .setPrimary(primary)
+                    .addAllInSync(inSync)
+                    .addAllSyncing(syncing)
+                    .build());
     return Combinators.combine(
             INODE, NODE, Arbitraries.integers().between(0, 1), part.list().ofMaxSize(2), FLAG)
-        .as(
-            (inode, node, version, parts, lost) -> {
-              LayoutRecord.Builder layout = LayoutRecord.newBuilder().setVersion(version);
-              parts.forEach(
-                  one -> layout.addParts(one.toBuilder().setStart(layout.getPartsCount())));
-              return Operation.newBuilder()
-                  .setChangeLayout(
-                      ChangeLayout.newBuilder()
-                          .setInode(inode)
-                          .setNode(node)
-                          .setLayout(layout)
-                          .setLost(lost))
-                  .build();
-            });
+        .as((inode, node, version, parts, lost) -> {
+          LayoutRecord.Builder layout = LayoutRecord.newBuilder().setVersion(version);
+          parts.forEach(one -> layout.addParts(one.toBuilder().setStart(layout.getPartsCount())));
+          return Operation.newBuilder()
+              .setChangeLayout(
+                  ChangeLayout.newBuilder()
+                      .setInode(inode)
+                      .setNode(node)
+                      .setLayout(layout)
+                      .setLost(lost))
+              .build();
+        });
   }
 
   private static Arbitrary<Operation> copies() {
     Arbitrary<Operation> set =
         Combinators.combine(INODE, NODE, NODE.set().ofMaxSize(2))
-            .as(
-                (inode, home, hosts) ->
-                    Operation.newBuilder()
-                        .setSetCopies(
-                            SetCopies.newBuilder()
-                                .setInode(inode)
-                                .setHome(home)
-                                .addAllCopies(hosts))
-                        .build());
+            .as((inode, home, hosts) ->
+                Operation.newBuilder()
+                    .setSetCopies(
+                        SetCopies.newBuilder().setInode(inode).setHome(home).addAllCopies(hosts))
+                    .build());
     Arbitrary<Operation> take =
         Combinators.combine(INODE, NODE, NODE, FLAG)
-            .as(
-                (inode, from, to, lost) ->
-                    Operation.newBuilder()
-                        .setTakeHome(
-                            TakeHome.newBuilder()
-                                .setInode(inode)
-                                .setFrom(from)
-                                .setTo(to)
-                                .setLost(lost))
-                        .build());
+            .as((inode, from, to, lost) ->
+                Operation.newBuilder()
+                    .setTakeHome(
+                        TakeHome.newBuilder().setInode(inode).setFrom(from).setTo(to).setLost(lost))
+                    .build());
     Arbitrary<Operation> dropped =
         Combinators.combine(NODE, INODE.set().ofMaxSize(4))
-            .as(
-                (node, inodes) ->
-                    Operation.newBuilder()
-                        .setDropped(Dropped.newBuilder().setNode(node).addAllInodes(inodes))
-                        .build());
+            .as((node, inodes) ->
+                Operation.newBuilder()
+                    .setDropped(Dropped.newBuilder().setNode(node).addAllInodes(inodes))
+                    .build());
     return Arbitraries.frequencyOf(Tuple.of(3, set), Tuple.of(1, take), Tuple.of(3, dropped));
   }
 
@@ -305,39 +281,36 @@ final class RandomCommands {
 
   private static Arbitrary<Settle> values() {
     return Combinators.combine(INODE, NUMBER, times(), times())
-        .as(
-            (inode, size, mtime, ctime) ->
-                Settle.newBuilder()
-                    .setInode(inode)
-                    .setSize(size)
-                    .setAllocatedBytes(size)
-                    .setMtime(mtime)
-                    .setCtime(ctime)
-                    .build());
+        .as((inode, size, mtime, ctime) ->
+            Settle.newBuilder()
+                .setInode(inode)
+                .setSize(size)
+                .setAllocatedBytes(size)
+                .setMtime(mtime)
+                .setCtime(ctime)
+                .build());
   }
 
   private static Arbitrary<Operation> opens() {
     Arbitrary<Operation> open =
         Combinators.combine(INODE, NODE, FLAG)
-            .as(
-                (inode, node, write) ->
-                    Operation.newBuilder()
-                        .setOpen(Open.newBuilder().setInode(inode).setNode(node).setWrite(write))
-                        .build());
+            .as((inode, node, write) ->
+                Operation.newBuilder()
+                    .setOpen(Open.newBuilder().setInode(inode).setNode(node).setWrite(write))
+                    .build());
     Arbitrary<Operation> close =
         Combinators.combine(values(), NODE, FLAG, FLAG, times().injectNull(0.5))
-            .as(
-                (values, node, write, settled, atime) -> {
-                  Close.Builder made =
-                      Close.newBuilder().setInode(values.getInode()).setNode(node).setWrite(write);
-                  if (settled) {
-                    made.setSettled(values);
-                  }
-                  if (atime != null) {
-                    made.setAtime(atime);
-                  }
-                  return Operation.newBuilder().setClose(made).build();
-                });
+            .as((values, node, write, settled, atime) -> {
+              Close.Builder made =
+                  Close.newBuilder().setInode(values.getInode()).setNode(node).setWrite(write);
+              if (settled) {
+                made.setSettled(values);
+              }
+              if (atime != null) {
+                made.setAtime(atime);
+              }
+              return Operation.newBuilder().setClose(made).build();
+            });
     Arbitrary<Operation> settle =
         values().map(values -> Operation.newBuilder().setSettle(values).build());
     Arbitrary<Operation> closeFiles =
@@ -345,11 +318,10 @@ final class RandomCommands {
             .map(Operation::getClose)
             .list()
             .ofMaxSize(3)
-            .map(
-                closes ->
-                    Operation.newBuilder()
-                        .setCloseFiles(CloseFiles.newBuilder().addAllCloses(closes))
-                        .build());
+            .map(closes ->
+                Operation.newBuilder()
+                    .setCloseFiles(CloseFiles.newBuilder().addAllCloses(closes))
+                    .build());
     return Arbitraries.oneOf(open, close, closeFiles, settle);
   }
 
@@ -358,87 +330,80 @@ final class RandomCommands {
     Arbitrary<FileLock> lock =
         Combinators.combine(
                 Arbitraries.longs().between(4, 7), NODE, NUMBER, NUMBER, Arbitraries.of(1, 2, 3))
-            .as(
-                (inode, node, range, request, kind) ->
-                    FileLock.newBuilder()
-                        .setInode(inode)
-                        .setNode(node)
-                        .setOwner(range % 2)
-                        .setFlock(request == 5)
-                        .setKind(LockKind.forNumber(kind))
-                        .setFirst(request == 5 ? 0 : range * 3L)
-                        .setLast(request == 5 ? Long.MAX_VALUE : range * 3L + 4)
-                        .setPid(node)
-                        .setRequest(request)
-                        .build());
+            .as((inode, node, range, request, kind) ->
+                FileLock.newBuilder()
+                    .setInode(inode)
+                    .setNode(node)
+                    .setOwner(range % 2)
+                    .setFlock(request == 5)
+                    .setKind(LockKind.forNumber(kind))
+                    .setFirst(request == 5 ? 0 : range * 3L)
+                    .setLast(request == 5 ? Long.MAX_VALUE : range * 3L + 4)
+                    .setPid(node)
+                    .setRequest(request)
+                    .build());
     // Of other inodes: a logged lock of a marked file needs a leader's verdict.
     Arbitrary<LockMark> mark =
-        lock.map(
-            one ->
-                LockMark.newBuilder()
-                    .setInode(one.getInode() + 4)
-                    .setNode(one.getNode())
-                    .setNumber(one.getRequest())
-                    .build());
+        lock.map(one ->
+            LockMark.newBuilder()
+                .setInode(one.getInode() + 4)
+                .setNode(one.getNode())
+                .setNumber(one.getRequest())
+                .build());
     return Arbitraries.frequencyOf(
         Tuple.of(3, mark.map(one -> Operation.newBuilder().setAddLockMark(one).build())),
         Tuple.of(
             1,
-            mark.map(
-                one ->
-                    Operation.newBuilder()
-                        .setEndLockMarks(LockMarkList.newBuilder().addMarks(one))
-                        .build())),
+            mark.map(one ->
+                Operation.newBuilder()
+                    .setEndLockMarks(LockMarkList.newBuilder().addMarks(one))
+                    .build())),
         Tuple.of(8, lock.map(one -> Operation.newBuilder().setLock(one).build())),
         Tuple.of(2, lock.map(one -> Operation.newBuilder().setCancelLock(one).build())),
         Tuple.of(
             1,
-            lock.map(
-                one ->
-                    Operation.newBuilder()
-                        .setEndLocks(
-                            EndLocks.newBuilder()
-                                .setInode(one.getInode())
-                                .setNode(one.getNode())
-                                .setOwner(one.getOwner())
-                                .setFlock(one.getFlock()))
-                        .build())));
+            lock.map(one ->
+                Operation.newBuilder()
+                    .setEndLocks(
+                        EndLocks.newBuilder()
+                            .setInode(one.getInode())
+                            .setNode(one.getNode())
+                            .setOwner(one.getOwner())
+                            .setFlock(one.getFlock()))
+                    .build())));
   }
 
   private static Arbitrary<Operation> attributes() {
     Arbitrary<Operation> set =
         Combinators.combine(INODE, NUMBER, NUMBER)
-            .as(
-                (inode, mode, uid) -> {
-                  SetAttributes.Builder change = SetAttributes.newBuilder().setInode(inode);
-                  if (mode > 0) {
-                    change.setMode(mode);
-                  }
-                  if (uid > 2) {
-                    change.setUid(uid).setGid(uid);
-                  }
-                  change.setMtimeNow(uid == 1);
-                  return Operation.newBuilder().setSetAttributes(change).build();
-                });
+            .as((inode, mode, uid) -> {
+              SetAttributes.Builder change = SetAttributes.newBuilder().setInode(inode);
+              if (mode > 0) {
+                change.setMode(mode);
+              }
+              if (uid > 2) {
+                change.setUid(uid).setGid(uid);
+              }
+              change.setMtimeNow(uid == 1);
+              return Operation.newBuilder().setSetAttributes(change).build();
+            });
     Arbitrary<Operation> setXattr =
         Combinators.combine(INODE, NAME, NUMBER, Arbitraries.of(0, 0, 1, 2))
-            .as(
-                (inode, name, value, flags) ->
-                    Operation.newBuilder()
-                        .setSetXattr(
-                            SetXattr.newBuilder()
-                                .setInode(inode)
-                                .setName(name)
-                                .setValue(bytes("v" + value))
-                                .setFlags(flags))
-                        .build());
+            .as((inode, name, value, flags) ->
+                Operation.newBuilder()
+                    .setSetXattr(
+                        SetXattr.newBuilder()
+                            .setInode(inode)
+                            .setName(name)
+                            .setValue(bytes("v" + value))
+                            .setFlags(flags))
+                    .build());
     Arbitrary<Operation> removeXattr =
         Combinators.combine(INODE, NAME)
-            .as(
-                (inode, name) ->
-                    Operation.newBuilder()
-                        .setRemoveXattr(RemoveXattr.newBuilder().setInode(inode).setName(name))
-                        .build());
+            .as((inode, name) ->
+                Operation.newBuilder()
+                    .setRemoveXattr(RemoveXattr.newBuilder().setInode(inode).setName(name))
+                    .build());
     return Arbitraries.oneOf(set, setXattr, removeXattr, acls());
   }
 
@@ -451,29 +416,27 @@ final class RandomCommands {
             AclTest.list("u::6 g::5"));
     return Combinators.combine(
             INODE, Arbitraries.of(Acl.ACCESS, Acl.DEFAULT), values.injectNull(0.2))
-        .as(
-            (inode, name, value) ->
-                value == null
-                    ? Operation.newBuilder()
-                        .setRemoveXattr(RemoveXattr.newBuilder().setInode(inode).setName(name))
-                        .build()
-                    : Operation.newBuilder()
-                        .setSetXattr(
-                            SetXattr.newBuilder().setInode(inode).setName(name).setValue(value))
-                        .build());
+        .as((inode, name, value) ->
+            value == null
+                ? Operation.newBuilder()
+                    .setRemoveXattr(RemoveXattr.newBuilder().setInode(inode).setName(name))
+                    .build()
+                : Operation.newBuilder()
+                    .setSetXattr(
+                        SetXattr.newBuilder().setInode(inode).setName(name).setValue(value))
+                    .build());
   }
 
   private static Arbitrary<Operation> exports() {
     Arbitrary<Operation> export =
         Combinators.combine(INODE, NUMBER)
-            .as(
-                (inode, pid) -> {
-                  ExportFile.Builder made = ExportFile.newBuilder().setInode(inode);
-                  if (pid > 0) {
-                    made.setExporter(Exporter.newBuilder().setPid(pid).setStart(5));
-                  }
-                  return Operation.newBuilder().setExportFile(made).build();
-                });
+            .as((inode, pid) -> {
+              ExportFile.Builder made = ExportFile.newBuilder().setInode(inode);
+              if (pid > 0) {
+                made.setExporter(Exporter.newBuilder().setPid(pid).setStart(5));
+              }
+              return Operation.newBuilder().setExportFile(made).build();
+            });
     Arbitrary<Operation> end =
         INODE.map(inode -> Operation.newBuilder().setEndExport(inode).build());
     return Arbitraries.frequencyOf(Tuple.of(2, export), Tuple.of(1, end));
@@ -484,33 +447,28 @@ final class RandomCommands {
         Combinators.combine(NODE, NUMBER)
             .as((node, key) -> Tree.joining("n" + node, key == 5 ? 77 : node));
     Arbitrary<Operation> expire =
-        NODE.map(
-            node ->
-                Operation.newBuilder()
-                    .setExpireNode(ExpireNode.newBuilder().setNode(node))
-                    .build());
+        NODE.map(node ->
+            Operation.newBuilder().setExpireNode(ExpireNode.newBuilder().setNode(node)).build());
     Arbitrary<Operation> forget =
         NODE.map(node -> Operation.newBuilder().setForgetNode(node).build());
     Arbitrary<Operation> rest =
         NUMBER
-            .map(
-                number ->
-                    switch (number) {
-                      case 0 ->
-                          Operation.newBuilder()
-                              .setFound(Found.newBuilder().setClusterId("c" + number).setUid(3));
-                      case 1 ->
-                          Operation.newBuilder()
-                              .setAddReplica(AddReplica.newBuilder().setId(2).setDisk(5));
-                      case 2 ->
-                          Operation.newBuilder()
-                              .setEndSessions(EndSessions.newBuilder().addClients(7));
-                      case 3 ->
-                          Operation.newBuilder()
-                              .setOpenSession(OpenSession.newBuilder().setClusterId("c0"));
-                      default ->
-                          Operation.newBuilder().setOpenSession(OpenSession.getDefaultInstance());
-                    })
+            .map(number ->
+                switch (number) {
+                  case 0 ->
+                      Operation.newBuilder()
+                          .setFound(Found.newBuilder().setClusterId("c" + number).setUid(3));
+                  case 1 ->
+                      Operation.newBuilder()
+                          .setAddReplica(AddReplica.newBuilder().setId(2).setDisk(5));
+                  case 2 ->
+                      Operation.newBuilder().setEndSessions(EndSessions.newBuilder().addClients(7));
+                  case 3 ->
+                      Operation.newBuilder()
+                          .setOpenSession(OpenSession.newBuilder().setClusterId("c0"));
+                  default ->
+                      Operation.newBuilder().setOpenSession(OpenSession.getDefaultInstance());
+                })
             .map(Operation.Builder::build);
     return Arbitraries.frequencyOf(
         Tuple.of(4, join), Tuple.of(1, expire), Tuple.of(1, forget), Tuple.of(2, rest));

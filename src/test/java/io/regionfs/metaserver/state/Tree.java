@@ -275,7 +275,7 @@ public final class Tree {
       if (page.getLast()) {
         return entries;
       }
-      page = page(directory, entries.get(entries.size() - 1).getCookie());
+      page = page(directory, entries.getLast().getCookie());
     }
   }
 

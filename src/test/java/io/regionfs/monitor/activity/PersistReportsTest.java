@@ -15,7 +15,7 @@ class PersistReportsTest {
 
   private void report(String target, @Nullable String failure, boolean ended) {
     Persisted persisted = new Persisted("", "/ck", target, 1, 0, 0, 0, "quiet", failure);
-    var unused = reports.onReport(new Persisted.Report(persisted, ended));
+    var _ = reports.onReport(new Persisted.Report(persisted, ended));
   }
 
   private List<String> failures() {

@@ -56,11 +56,9 @@ class MemoryWatchTest {
     try (SimulatedCluster cluster = new SimulatedCluster(SimulatedCluster.SEED);
         MemoryWatch watch = new MemoryWatch(cluster.add(1 << 20).lent().environment())) {
       List.of(first, last).forEach(watch::add);
-      watch.follow(
-          tmpfs ->
-              new SpareMemory(
-                  (tmpfs == null ? onHost : inTmpfs) - first.used - last.used,
-                  Duration.ofMillis(50)));
+      watch.follow(tmpfs ->
+          new SpareMemory(
+              (tmpfs == null ? onHost : inTmpfs) - first.used - last.used, Duration.ofMillis(50)));
       cluster.pass(Duration.ofSeconds(1));
     }
     assertThat(List.of(first.used, last.used)).containsExactly(keptFirst, keptLast);

@@ -102,7 +102,7 @@ class DarpcTransportTest extends RpcContract {
               .isInstanceOf(RpcException.class);
         }
         try (Payload second = new Payload(1000)) {
-          var unused = client.call(requestOfBytes(2, 1000), LONG, () -> false, second);
+          var _ = client.call(requestOfBytes(2, 1000), LONG, () -> false, second);
           if (answered) {
             held.take().run();
             assertThat(fetch(client, 3, 1000, 1000)).isTrue();
@@ -416,7 +416,7 @@ class DarpcTransportTest extends RpcContract {
     try (RpcServer server = transport().serve(anyPort(), onlyRenewals);
         RpcClient client = transport().client(server.address())) {
       for (int i = 0; i < 3 * places; i++) {
-        var unused = callers.submit(() -> client.call(request(1), HOUR));
+        var _ = callers.submit(() -> client.call(request(1), HOUR));
       }
       await("the places to be taken", () -> unanswered.get() >= places);
       assertThat(client.call(renewal.build(), LONG).getErrno()).isZero();
@@ -434,13 +434,12 @@ class DarpcTransportTest extends RpcContract {
     RpcHandler slow =
         (request, responder) -> {
           seen.incrementAndGet();
-          var unused =
-              start(
-                  () -> {
-                    release.await();
-                    echo(request, responder);
-                    return null;
-                  });
+          var _ =
+              start(() -> {
+                release.await();
+                echo(request, responder);
+                return null;
+              });
         };
     try (DarpcTransport impatient =
         PlainTransports.of(impatient(Duration.ofSeconds(1), Duration.ofMillis(1), 10))) {
@@ -524,13 +523,12 @@ class DarpcTransportTest extends RpcContract {
       List<Future<Void>> callers = new ArrayList<>();
       for (RpcClient client : clients) {
         callers.add(
-            start(
-                () -> {
-                  for (int i = 0; i < 20; i++) {
-                    assertAnswers(client);
-                  }
-                  return null;
-                }));
+            start(() -> {
+              for (int i = 0; i < 20; i++) {
+                assertAnswers(client);
+              }
+              return null;
+            }));
       }
       for (Future<Void> caller : callers) {
         caller.get();

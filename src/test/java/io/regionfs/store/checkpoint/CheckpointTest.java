@@ -102,23 +102,20 @@ class CheckpointTest {
   @Test
   void aCopyThatIsNotFinishedIsNone() throws IOException {
     List<Long> steps = new ArrayList<>();
-    write(
-        bytes -> {
-          steps.add(bytes);
-          assertThat(copy.header()).isNull();
-        });
+    write(bytes -> {
+      steps.add(bytes);
+      assertThat(copy.header()).isNull();
+    });
     Files.delete(copy.file());
     assertThat(steps).hasSizeGreaterThan(3);
     for (int last = 0; last < steps.size(); last++) {
       int[] step = {last};
-      assertThatThrownBy(
-              () ->
-                  write(
-                      bytes -> {
-                        if (step[0]-- == 0) {
-                          throw new IOException("the disk is full");
-                        }
-                      }))
+      assertThatThrownBy(() ->
+              write(bytes -> {
+                if (step[0]-- == 0) {
+                  throw new IOException("the disk is full");
+                }
+              }))
           .hasMessage("the disk is full");
       assertThat(copy.header()).isNull();
       assertThat(copy.unfinished()).isNotNull();
@@ -132,22 +129,19 @@ class CheckpointTest {
   void readingStopsAnywhereAndLeavesNothing() throws IOException {
     write(bytes -> {});
     List<Long> steps = new ArrayList<>();
-    read(
-        bytes -> {
-          steps.add(bytes);
-          assertThat(back.resolve("slots")).as("complete before the end").doesNotExist();
-        });
+    read(bytes -> {
+      steps.add(bytes);
+      assertThat(back.resolve("slots")).as("complete before the end").doesNotExist();
+    });
     assertThat(MemoryDirectory.delete(back)).isTrue();
     for (int last = 0; last < steps.size(); last++) {
       int[] step = {last};
-      assertThatThrownBy(
-              () ->
-                  read(
-                      bytes -> {
-                        if (step[0]-- == 0) {
-                          throw new IOException("killed");
-                        }
-                      }))
+      assertThatThrownBy(() ->
+              read(bytes -> {
+                if (step[0]-- == 0) {
+                  throw new IOException("killed");
+                }
+              }))
           .hasMessage("killed");
       assertThat(back).doesNotExist();
     }

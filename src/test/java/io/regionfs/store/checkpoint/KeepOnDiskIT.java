@@ -45,11 +45,16 @@ class KeepOnDiskIT {
     Path disk = fixture.directory.resolve("disk");
     fixture.mount(mnt, "--keep-on-disk", disk, "-o", "transport=threads").succeeded();
     RunningMounts.Entry node = fixture.node(mnt);
-    String make =
-        "cd %s && mkdir -p a/b && for i in $(seq 50); do echo text $i >a/b/$i; done && ln a/b/1"
-            + " link && head -c 9000000 /dev/urandom >large && printf x | dd of=sparse bs=1"
-            + " seek=50M";
-    fixture.shell.run("sh", "-c", make.formatted(mnt)).succeeded();
+    fixture
+        .shell
+        .run(
+            "sh",
+            "-c",
+            ("cd %s && mkdir -p a/b && for i in $(seq 50); do echo text $i >a/b/$i; done && ln a/b/1"
+                    + " link && head -c 9000000 /dev/urandom >large && printf x | dd of=sparse bs=1"
+                    + " seek=50M")
+                .formatted(mnt))
+        .succeeded();
     String before = listing();
     LibC.INSTANCE.kill(Math.toIntExact(node.pid()), SIGTERM);
     await("the node has ended", () -> !node.isRunning());

@@ -141,16 +141,14 @@ class ExposuresTest {
 
   @Test
   void noKeyOfAReadOnlyHostSpansAHole() {
-    var unused = threeStripes();
+    var _ = threeStripes();
     KeyRequest ask = new KeyRequest(0, 1, Wanted.READ_AS_READ_ONLY_HOST);
     assertThat(host.memory.find(new InodeId(1)).expose(ask).exposures())
         .hasSize(3)
-        .allSatisfy(
-            range ->
-                assertThat(host.fabric.find(range.remoteKey()))
-                    .isEqualTo(
-                        new FakeFabric.Registered(
-                            range.remoteAddress(), MIB, Access.READ_ONLY_HOSTS)));
+        .allSatisfy(range ->
+            assertThat(host.fabric.find(range.remoteKey()))
+                .isEqualTo(
+                    new FakeFabric.Registered(range.remoteAddress(), MIB, Access.READ_ONLY_HOSTS)));
   }
 
   private Region threeStripes() {

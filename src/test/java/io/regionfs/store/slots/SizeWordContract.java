@@ -97,14 +97,13 @@ abstract class SizeWordContract {
     SizeWord atHome = word(way);
     AtomicBoolean lost = new AtomicBoolean();
     CompletableFuture<Void> other =
-        CompletableFuture.runAsync(
-            () -> {
-              for (int i = 0; i < rounds && !lost.get(); i++) {
-                if (!grows(seenByOther, 1)) {
-                  lost.set(true);
-                }
-              }
-            });
+        CompletableFuture.runAsync(() -> {
+          for (int i = 0; i < rounds && !lost.get(); i++) {
+            if (!grows(seenByOther, 1)) {
+              lost.set(true);
+            }
+          }
+        });
     while (!other.isDone() && !lost.get()) {
       if (!grows(atHome, 1000)) {
         lost.set(true);
@@ -128,24 +127,22 @@ abstract class SizeWordContract {
     Random random = new Random(seed);
     AtomicBoolean done = new AtomicBoolean();
     CompletableFuture<Void> killer =
-        CompletableFuture.runAsync(
-            () -> {
-              Random pauses = new Random(seed + 1);
-              while (!done.get()) {
-                LockSupport.parkNanos(pauses.nextInt(3_000_000));
-                Connection made = lastMade.getAndSet(null);
-                if (made != null) {
-                  made.close();
-                }
-              }
-            });
+        CompletableFuture.runAsync(() -> {
+          Random pauses = new Random(seed + 1);
+          while (!done.get()) {
+            LockSupport.parkNanos(pauses.nextInt(3_000_000));
+            Connection made = lastMade.getAndSet(null);
+            if (made != null) {
+              made.close();
+            }
+          }
+        });
     CompletableFuture<Void> other =
-        CompletableFuture.runAsync(
-            () -> {
-              while (!done.get()) {
-                seenByOther.growTo(Slot.sizeOf(seenByOther.get()) + 1);
-              }
-            });
+        CompletableFuture.runAsync(() -> {
+          while (!done.get()) {
+            seenByOther.growTo(Slot.sizeOf(seenByOther.get()) + 1);
+          }
+        });
     try (LoopbackAtomics home =
         new LoopbackAtomics(
             SystemEnvironment.ofProcess(), watched(), listener.address(), PATIENCE)) {

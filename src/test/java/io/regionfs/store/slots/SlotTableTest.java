@@ -31,10 +31,9 @@ class SlotTableTest {
       slot.setCopyNumber(7);
       slot.setWantsCopies(true);
       slot.sizeWord()
-          .changeBy(
-              (word, expected, value) -> {
-                throw new FsException(Errno.EIO, "the device has failed");
-              });
+          .changeBy((word, expected, value) -> {
+            throw new FsException(Errno.EIO, "the device has failed");
+          });
       table.vacate(slot);
     }
 

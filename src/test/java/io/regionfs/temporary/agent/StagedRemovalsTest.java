@@ -159,16 +159,15 @@ class StagedRemovalsTest {
     write(source, "stays", "staged");
     AtomicBoolean done = new AtomicBoolean();
     Future<Object> other =
-        TarPipe.inThread(
-            () -> {
-              for (int i = 0; !done.get(); i++) {
-                Files.createFile(Files.createDirectory(source.resolve("d" + i)).resolve("f"));
-                if (Files.deleteIfExists(source.resolve("d" + (i - 20) + "/f"))) {
-                  Files.delete(source.resolve("d" + (i - 20)));
-                }
-              }
-              return done;
-            });
+        TarPipe.inThread(() -> {
+          for (int i = 0; !done.get(); i++) {
+            Files.createFile(Files.createDirectory(source.resolve("d" + i)).resolve("f"));
+            if (Files.deleteIfExists(source.resolve("d" + (i - 20) + "/f"))) {
+              Files.delete(source.resolve("d" + (i - 20)));
+            }
+          }
+          return done;
+        });
     try {
       for (int round = 0; round < Rounds.of(10, 200); round++) {
         Fingerprint before = Fingerprint.of(source);

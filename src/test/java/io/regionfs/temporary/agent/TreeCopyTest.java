@@ -31,11 +31,9 @@ class TreeCopyTest {
     List<AgentCall.Item> items = List.of(new AgentCall.Item(0, true, List.of("./file"), ""));
     TreeCopy copier = new TreeCopy(new AtomicLong());
     Future<AgentCall.Copied> copy =
-        TarPipe.inThread(
-            () ->
-                copier.copy(
-                    new AgentCall.Copy(
-                        "" + from, "" + to, items, true, false, AgentCall.Input.NONE)));
+        TarPipe.inThread(() ->
+            copier.copy(
+                new AgentCall.Copy("" + from, "" + to, items, true, false, AgentCall.Input.NONE)));
     Polling.awaitPassed(() -> assertThat(to).isNotEmptyDirectory());
     copier.abort(Duration.ofMinutes(1));
     assertThat(to).isEmptyDirectory();

@@ -16,7 +16,8 @@ class WorkDirectoryTest {
         """
         {"id": "x", "mountPoint": "/m", "job": "", "provisional": false, "members": [], "replicas": [
           {"host": "a", "listen": "10.0.0.1:7472"}, {"host": "b", "listen": "10.0.0.2:7472"},
-          {"host": "c", "listen": "10.0.0.3:7472"}]}""");
+          {"host": "c", "listen": "10.0.0.3:7472"}]}\
+        """);
     ClusterPlan plan = new WorkDirectory(path).plan().orElseThrow();
     assertThat(plan.replicaOn("b"))
         .contains(new ClusterPlan.Replica(2, "b", "10.0.0.2:7472", false));

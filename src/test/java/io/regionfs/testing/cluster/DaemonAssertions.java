@@ -66,9 +66,8 @@ public final class DaemonAssertions implements AfterEachCallback, AfterAllCallba
       if (text.contains("Saw java.lang.AssertionError")) {
         failures.add(
             text.lines()
-                .filter(
-                    line ->
-                        line.matches("([jJ] |java_command|Current thread|Event.*AssertionError).*"))
+                .filter(line ->
+                    line.matches("([jJ] |java_command|Current thread|Event.*AssertionError).*"))
                 .distinct()
                 .collect(Collectors.joining("\n")));
         Files.delete(log.toPath());

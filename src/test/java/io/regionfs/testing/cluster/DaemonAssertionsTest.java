@@ -13,7 +13,7 @@ class DaemonAssertionsTest {
     private Daemon() {}
 
     public static void main(String[] arguments) {
-      var unused = CompletableFuture.runAsync(() -> trip(arguments.length), Runnable::run);
+      var _ = CompletableFuture.runAsync(() -> trip(arguments.length), Runnable::run);
     }
 
     private static void trip(int count) {

@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
@@ -55,7 +56,9 @@ public record Holdings(String rdma, SortedMap<Integer, SortedMap<String, Long>> 
   public boolean isAsBefore(Holdings before, int host) {
     SortedMap<String, Long> then = new TreeMap<>(before.nodes.get(host));
     SortedMap<String, Long> now = new TreeMap<>(nodes.get(host));
-    long added = now.remove(REGISTRATIONS) - then.remove(REGISTRATIONS);
+    long added =
+        Objects.requireNonNull(now.remove(REGISTRATIONS))
+            - Objects.requireNonNull(then.remove(REGISTRATIONS));
     return now.equals(then) && added <= BUFFERS;
   }
 

@@ -118,14 +118,13 @@ public final class Shell {
   }
 
   private static CompletableFuture<String> read(InputStream stream) {
-    return inThread(
-        () -> {
-          try {
-            return new String(stream.readAllBytes(), StandardCharsets.UTF_8);
-          } catch (IOException e) {
-            throw new UncheckedIOException(e);
-          }
-        });
+    return inThread(() -> {
+      try {
+        return new String(stream.readAllBytes(), StandardCharsets.UTF_8);
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
+    });
   }
 
   private static <T> CompletableFuture<T> inThread(Supplier<T> work) {

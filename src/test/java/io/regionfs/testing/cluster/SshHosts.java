@@ -26,7 +26,8 @@ public final class SshHosts implements AutoCloseable {
       """
       ls -d /tmp/regionfs-up* /tmp/librocksdb* /dev/shm/* /run/regionfs-users/*
       grep -E '^regionfs | fuse.regionfs ' /proc/mounts
-      ps -eo stat=,comm=,args= | awk '$1 !~ /Z/ && $2 ~ /^(java|ssh|srun|tar|tail)$/'""";
+      ps -eo stat=,comm=,args= | awk '$1 !~ /Z/ && $2 ~ /^(java|ssh|srun|tar|tail)$/'\
+      """;
 
   public final Path shared;
   private final Shell shell = new Shell(Map.of());

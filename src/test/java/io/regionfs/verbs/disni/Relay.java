@@ -20,6 +20,7 @@ public class Relay implements AutoCloseable {
   private volatile Duration delay = Duration.ZERO;
   private boolean stalled;
 
+  @SuppressWarnings("this-escape") // the thread starts last
   public Relay(InetSocketAddress server) throws IOException {
     this.server = server;
     DaemonThreads.start(this::accept, "relay");

@@ -70,21 +70,20 @@ class LanesIT {
   private static int writeAcrossCut(ClusterFixture cluster, Path file, int link) throws Exception {
     AtomicBoolean isCut = new AtomicBoolean();
     FutureTask<Integer> writer =
-        new FutureTask<>(
-            () -> {
-              try (RandomAccessFile out = new RandomAccessFile(file.toFile(), "rw")) {
-                for (int first = 0; ; first += BLOCKS) {
-                  boolean isLast = isCut.get();
-                  out.seek(0);
-                  for (int i = 0; i < BLOCKS; i++) {
-                    out.write(block(first + i));
-                  }
-                  if (isLast) {
-                    return first;
-                  }
-                }
+        new FutureTask<>(() -> {
+          try (RandomAccessFile out = new RandomAccessFile(file.toFile(), "rw")) {
+            for (int first = 0; ; first += BLOCKS) {
+              boolean isLast = isCut.get();
+              out.seek(0);
+              for (int i = 0; i < BLOCKS; i++) {
+                out.write(block(first + i));
               }
-            });
+              if (isLast) {
+                return first;
+              }
+            }
+          }
+        });
     DaemonThreads.start(writer, "writer");
     try {
       await("all lanes are open", () -> lanes(cluster, "open").equals(List.of(6L, 6L)));

@@ -70,7 +70,7 @@ public final class ForcedLookups {
             next,
             (old, fresh) -> name.received() && !old.name.received() ? fresh : old);
     if (walk == next) {
-      var unused =
+      var _ =
           calls
               .start(mounted -> run(mounted, walk))
               .whenComplete((done, failure) -> byName.remove(name.entry(), walk));

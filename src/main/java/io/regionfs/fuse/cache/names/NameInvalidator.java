@@ -198,19 +198,17 @@ public final class NameInvalidator implements AutoCloseable {
     inFlight.incrementAndGet();
     try {
       waiting.run();
-      execute(
-          () -> {
-            Suspect cached =
-                expires ? names.suspectNamed(directory, name, clock.getAsLong()) : null;
-            if (cached != null && cached.inode() == inode) {
-              notifier.dropName(directory, name, cached.settled());
-              names.dropped(directory, cached.entry());
-            } else {
-              notifier.dropName(directory, NO_NAME, false);
-            }
-            names.onUnused(directory, name, inode);
-            done.complete(true);
-          });
+      execute(() -> {
+        Suspect cached = expires ? names.suspectNamed(directory, name, clock.getAsLong()) : null;
+        if (cached != null && cached.inode() == inode) {
+          notifier.dropName(directory, name, cached.settled());
+          names.dropped(directory, cached.entry());
+        } else {
+          notifier.dropName(directory, NO_NAME, false);
+        }
+        names.onUnused(directory, name, inode);
+        done.complete(true);
+      });
       return OwnCalls.await(done, patience);
     } finally {
       inFlight.decrementAndGet();
@@ -323,7 +321,7 @@ public final class NameInvalidator implements AutoCloseable {
     }
     var sending = CompletableFuture.runAsync(notices, threads);
     inFlight.incrementAndGet(); // until here, the caller has counted
-    var unused = sending.whenComplete((none, failure) -> inFlight.decrementAndGet());
+    var _ = sending.whenComplete((none, failure) -> inFlight.decrementAndGet());
   }
 
   private void run(long directory, Pass pass) {
@@ -388,7 +386,7 @@ public final class NameInvalidator implements AutoCloseable {
     stop();
     threads.shutdown();
     try {
-      boolean unused = threads.awaitTermination(CLOSE_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
+      var _ = threads.awaitTermination(CLOSE_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

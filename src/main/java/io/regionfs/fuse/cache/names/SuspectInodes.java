@@ -41,7 +41,7 @@ public final class SuspectInodes {
     for (var oldest = links.values().iterator(); oldest.hasNext(); oldest.remove()) {
       List<Link> next = oldest.next();
       if (links.size() <= KernelNames.MOST
-          && link.until - next.get(next.size() - 1).until < FURTHEST_EXPIRY + LINGER) {
+          && link.until - next.getLast().until < FURTHEST_EXPIRY + LINGER) {
         break;
       }
     }

@@ -120,7 +120,7 @@ public final class PageInvalidator implements AutoCloseable {
    * @param length in bytes; a range that ends beyond 2^63 reaches to the end of the file
    */
   public void drop(long inode, long offset, long length) {
-    boolean unused = drop(inode, offset, length, () -> settle(inode));
+    boolean _ = drop(inode, offset, length, () -> settle(inode));
   }
 
   /**
@@ -136,7 +136,7 @@ public final class PageInvalidator implements AutoCloseable {
    * earlier may still be under way: the kernel waits for them before it reads their pages.
    */
   public void dropStale(long inode, long offset, long length) {
-    boolean unused = drop(inode, offset, length, () -> true);
+    boolean _ = drop(inode, offset, length, () -> true);
   }
 
   /**
@@ -154,11 +154,10 @@ public final class PageInvalidator implements AutoCloseable {
 
   private boolean drop(long inode, long offset, long length, BooleanSupplier then) {
     return length > 0
-        && whileWaiting(
-            () -> {
-              KernelNotifier.invalidate(channel, inode, offset, length);
-              return then.getAsBoolean();
-            });
+        && whileWaiting(() -> {
+          KernelNotifier.invalidate(channel, inode, offset, length);
+          return then.getAsBoolean();
+        });
   }
 
   /** The thread that is in the kernel while this one sends a message. */
@@ -183,7 +182,7 @@ public final class PageInvalidator implements AutoCloseable {
 
   /** Makes the size that the kernel knows at least this. Waits as {@link #drop} does. */
   public void raiseSize(long inode, long size) {
-    boolean unused = size > 0 && whileWaiting(() -> sizes.send(channel, inode, size));
+    boolean _ = size > 0 && whileWaiting(() -> sizes.send(channel, inode, size));
   }
 
   /**
@@ -224,7 +223,7 @@ public final class PageInvalidator implements AutoCloseable {
         if (!complete || hadFewWritesSince(endedBefore)) {
           return complete;
         }
-        boolean unused = await(writes.nextEnd());
+        var _ = await(writes.nextEnd());
         deadline = range.takeSeen() ? System.nanoTime() + patienceNanos : deadline;
         if (isOver(deadline)) {
           return false;
@@ -288,7 +287,7 @@ public final class PageInvalidator implements AutoCloseable {
   @Override
   public synchronized void close() {
     stop();
-    boolean unused =
+    var _ =
         inFlight() == 0
             || SystemEnvironment.ofProcess().awaitUninterruptibly(drained, PATIENCE.toNanos());
     sizes.close();

@@ -60,8 +60,7 @@ public final class PageRetrievals {
     Pending own = new Pending(sink, new CompletableFuture<>());
     pending.put(number, own);
     if (send(number, inode, offset, length)) {
-      boolean unused =
-          SystemEnvironment.ofProcess().awaitUninterruptibly(own.count, PATIENCE.toNanos());
+      var _ = SystemEnvironment.ofProcess().awaitUninterruptibly(own.count, PATIENCE.toNanos());
     }
     return pending.remove(number) != null ? -1 : own.count.join(); // the sink does not wait
   }

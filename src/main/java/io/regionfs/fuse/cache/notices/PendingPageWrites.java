@@ -96,11 +96,10 @@ public final class PendingPageWrites {
   /** The caller closes the result. */
   Watch watch(long inode, long offset, long length) {
     Watch watch =
-        new Watch(
-            write ->
-                write.inode == inode
-                    && write.offset + write.length > offset
-                    && write.offset - offset < length);
+        new Watch(write ->
+            write.inode == inode
+                && write.offset + write.length > offset
+                && write.offset - offset < length);
     watches.add(watch);
     return watch;
   }

@@ -85,7 +85,7 @@ public final class HiddenDirectory {
     int opened = descriptors.open(path, KernelInodes.O_PATH);
     files.remove(link);
     used.add(link);
-    int unused = descriptors.open(path, KernelInodes.O_PATH);
+    var _ = descriptors.open(path, KernelInodes.O_PATH);
     used.remove(link);
     descriptors.close(directory);
     return opened;
@@ -118,7 +118,7 @@ public final class HiddenDirectory {
     } else if (inside) {
       sendFile(out, nameIn(in));
     } else {
-      boolean unused = sendEntry(out, NODE, FileType.DIRECTORY, FOR_EVER_SECONDS);
+      var _ = sendEntry(out, NODE, FileType.DIRECTORY, FOR_EVER_SECONDS);
     }
     return true;
   }
@@ -129,10 +129,10 @@ public final class HiddenDirectory {
 
   /** The root's real attributes might have to wait. After the notice the kernel discards these. */
   private void sendAttributes(Reply out, InodeId directory) {
-    boolean unused = notifier.dropAttributes(directory.value());
+    var _ = notifier.dropAttributes(directory.value());
     out.clear(AttrOut.END);
     put(out, AttrOut.ATTR, directory, FileType.DIRECTORY);
-    unused = out.send(AttrOut.END);
+    var _ = out.send(AttrOut.END);
   }
 
   private void sendFile(Reply out, String link) {

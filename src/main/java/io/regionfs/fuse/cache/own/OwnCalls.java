@@ -118,7 +118,7 @@ public final class OwnCalls {
           }
           return true;
         };
-    var unused = start(open).whenComplete((ran, failure) -> opened.complete(-1));
+    var _ = start(open).whenComplete((ran, failure) -> opened.complete(-1));
     return SystemEnvironment.ofProcess().completeAfter(opened, Duration.ofSeconds(2), LATE).join();
   }
 

@@ -137,17 +137,16 @@ public final class OwnDescriptors implements AutoCloseable {
   }
 
   public void close(int descriptor) {
-    long unused = call(Syscalls.CLOSE, descriptor, 0, 0, 0);
+    var _ = call(Syscalls.CLOSE, descriptor, 0, 0, 0);
   }
 
   /** Closes a duplicate. On every kernel that writes the changed pages back, and waits for them. */
   int flush(int file) {
     return (int)
-        run(
-            () -> {
-              long duplicate = IsolatedCalls.make(Syscalls.FCNTL, file, F_DUPFD_CLOEXEC, 0, 0, 0);
-              return IsolatedCalls.make(Syscalls.CLOSE, duplicate, 0, 0, 0, 0);
-            });
+        run(() -> {
+          long duplicate = IsolatedCalls.make(Syscalls.FCNTL, file, F_DUPFD_CLOEXEC, 0, 0, 0);
+          return IsolatedCalls.make(Syscalls.CLOSE, duplicate, 0, 0, 0, 0);
+        });
   }
 
   /** Writes the changed pages of a range back. Unlike a flush, it takes no lock of the inode. */
@@ -170,14 +169,13 @@ public final class OwnDescriptors implements AutoCloseable {
 
   /** Begins to write the changed pages back. A file without any causes no request. */
   void startWriting(int[] files) {
-    long unused =
-        run(
-            () -> {
-              for (int file : files) {
-                IsolatedCalls.make(Syscalls.SYNC_FILE_RANGE, file, 0, 0, SYNC_FILE_RANGE_WRITE, 0);
-              }
-              return 0;
-            });
+    long _ =
+        run(() -> {
+          for (int file : files) {
+            IsolatedCalls.make(Syscalls.SYNC_FILE_RANGE, file, 0, 0, SYNC_FILE_RANGE_WRITE, 0);
+          }
+          return 0;
+        });
   }
 
   /** The attributes that the kernel has, without a request. */

@@ -163,11 +163,10 @@ public final class WriteBacks {
 
   private void release(@Nullable Opened file) {
     if (file != null && file.users.decrementAndGet() == 0) {
-      closing.execute(
-          () -> {
-            descriptors.close(file.descriptor);
-            gate.leave();
-          });
+      closing.execute(() -> {
+        descriptors.close(file.descriptor);
+        gate.leave();
+      });
     }
   }
 
@@ -212,7 +211,7 @@ public final class WriteBacks {
     }
     if (opcode != Opcode.OPEN || !opened.equals(in.node())) {
       // The kernel discards the attributes in the answer then. For a new mtime it would drop pages.
-      boolean unused = notifier.dropAttributes(opened.value());
+      var _ = notifier.dropAttributes(opened.value());
       return false;
     }
     int at = ReplyLayout.Header.BYTES;

@@ -131,10 +131,8 @@ final class BytesAhead {
     reader.active = true;
     reader.run.add(read);
     List<FetchedPiece> needed = claim(reader, read);
-    reader.drop(
-        held ->
-            held.askedBytes >= fetchers.buffers.pieceBytes()
-                || reader.run.hasPassed(held.piece.end()));
+    reader.drop(held ->
+        held.askedBytes >= fetchers.buffers.pieceBytes() || reader.run.hasPassed(held.piece.end()));
     return new Plan(reader, needed, extend(reader, file.size));
   }
 
@@ -183,7 +181,7 @@ final class BytesAhead {
       return List.of();
     }
     found.forEach(FetchedPiece::retain);
-    return found;
+    return List.copyOf(found);
   }
 
   /** Returns the new pieces. */
@@ -268,7 +266,7 @@ final class BytesAhead {
   private void watch() {
     if (!watching) {
       watching = true;
-      var unused = fetchers.environment.schedule(IDLE, this::endIdleReaders);
+      var _ = fetchers.environment.schedule(IDLE, this::endIdleReaders);
     }
   }
 

@@ -61,7 +61,7 @@ public final class DropQueue implements AutoCloseable {
 
   /** As {@link #add}, after this time. */
   public void addAfter(Duration delay, OpenFile file, long offset, long length) {
-    var unused = environment.schedule(delay, () -> add(file, offset, length));
+    var _ = environment.schedule(delay, () -> add(file, offset, length));
   }
 
   private void enqueue(OpenFile file) {

@@ -1082,7 +1082,7 @@ final class KernelFile {
   }
 
   private long lowestPadding() {
-    return drops.isEmpty() ? padding : Math.min(padding, drops.get(drops.size() - 1).from);
+    return drops.isEmpty() ? padding : Math.min(padding, drops.getLast().from);
   }
 
   private boolean isHeld(long now) {

@@ -97,7 +97,7 @@ final class MountedKernel {
 
     @Override
     public void discardAnswers() {
-      boolean unused = notifier.dropAttributes(file.value());
+      var _ = notifier.dropAttributes(file.value());
     }
 
     @Override
@@ -108,12 +108,11 @@ final class MountedKernel {
     @Override
     public Reach reach(Consumer<Inode> work) {
       Reach[] result = {Reach.IMPOSSIBLE};
-      boolean unused =
-          pages.whileWaiting(
-              () -> {
-                result[0] = openAndRun(work);
-                return true;
-              });
+      boolean _ =
+          pages.whileWaiting(() -> {
+            result[0] = openAndRun(work);
+            return true;
+          });
       return result[0];
     }
 
@@ -193,7 +192,7 @@ final class MountedKernel {
                 PageKeeper.withSize(
                     told, Math.min(descriptors.known(own).size(), size.getAsLong())));
         try {
-          var unused = descriptors.refresh(own, attempts, OwnDescriptors.Stat::equals);
+          var _ = descriptors.refresh(own, attempts, OwnDescriptors.Stat::equals);
         } finally {
           answers.remove(self);
           descriptors.close(own);

@@ -524,7 +524,7 @@ public final class PageCache {
     public void locking(int thread) {
       state.onUsedBy(thread);
       if (!open.writes) {
-        boolean unused = isCurrent(); // the lock need not drop what the open has dropped
+        var _ = isCurrent(); // the lock need not drop what the open has dropped
       }
     }
 
@@ -600,7 +600,7 @@ public final class PageCache {
   /** As {@link PageKeeper#tryFollowSize}, also for a file that is passed through. */
   public void followSize(InodeId inode, OpenFile open, int thread) {
     PageKeeper known = files.find(inode);
-    boolean unused = (known != null ? known : files.create(inode)).tryFollowSize(open, thread);
+    var _ = (known != null ? known : files.create(inode)).tryFollowSize(open, thread);
   }
 
   /**

@@ -243,7 +243,7 @@ public final class PageKeeper {
       return;
     }
     try {
-      boolean unused = tryCorrect(null, attributes, thread); // or the kernel asks again
+      var _ = tryCorrect(null, attributes, thread); // or the kernel asks again
       if ((hidesTimes && isTrusted()) || kept().tryFollowTimes(inode)) {
         kernel.discardAnswers(); // for a new mtime the kernel would drop all pages
       }
@@ -263,7 +263,7 @@ public final class PageKeeper {
    * so it can wait for the program that is in the way. EINTR; EIO if that takes too long.
    */
   void correctForRead(OpenFile reading, int thread) {
-    var unused = toldOrAsked();
+    var _ = toldOrAsked();
     for (int attempt = 1; !tryCorrect(reading, null, thread); attempt++) {
       if (attempt == ATTEMPTS_FOR_READ) {
         LOG.warn("A read of inode {} fails: the kernel does not take its new size", inode);
@@ -522,7 +522,7 @@ public final class PageKeeper {
   /** Called first for a write through the pages. */
   public void beforeCachedWrite(PageRequest write) {
     if (state.beginCachedWrite(write)) {
-      Reach unused = kernel.reach(this::observe);
+      Reach _ = kernel.reach(this::observe);
     }
     state.onCachedWrite(write.offset(), write.end(), write.thread(), kernel.now());
   }
@@ -770,12 +770,11 @@ public final class PageKeeper {
   private boolean aside(Runnable call, BooleanSupplier mayBeHeld) {
     AtomicInteger caller = new AtomicInteger();
     CompletableFuture<Boolean> done = new CompletableFuture<>();
-    kernel.execute(
-        () -> {
-          caller.set(kernel.currentThread());
-          call.run();
-          done.complete(true);
-        });
+    kernel.execute(() -> {
+      caller.set(kernel.currentThread());
+      call.run();
+      done.complete(true);
+    });
     long start = kernel.now();
     while (!kernel.await(done, pollNanos(start))
         && !(kernel.stateOf(caller.get()).isBlocked() && mayBeHeld.getAsBoolean())) {
@@ -803,7 +802,7 @@ public final class PageKeeper {
   /** Returns false when the wait that began at this time has lasted too long. */
   @CanIgnoreReturnValue
   private boolean pause(long start) {
-    boolean unused = kernel.await(new CompletableFuture<>(), pollNanos(start));
+    var _ = kernel.await(new CompletableFuture<>(), pollNanos(start));
     return kernel.now() - start < PATIENT_NANOS;
   }
 

@@ -70,7 +70,7 @@ final class PageVersions {
     for (Long key : groups.keySet()) {
       groups.computeIfPresent(
           key,
-          (unused, group) -> {
+          (_, group) -> {
             for (int index = 0; index < GROUP; index++) {
               group.set(index, group.get(index) == OF_ORIGIN ? OF_ORIGIN : NONE);
             }

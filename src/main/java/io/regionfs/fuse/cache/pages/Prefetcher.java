@@ -82,7 +82,7 @@ final class Prefetcher {
     try {
       for (long at = 0; at < file.state.most() && wanted.getAsBoolean(); at += PIECE_BYTES) {
         for (long part = at, end = at + PIECE_BYTES; part < end; part += CALL_BYTES) {
-          long unused = descriptors.call(Syscalls.READAHEAD, descriptor, part, end - part, 0);
+          var _ = descriptors.call(Syscalls.READAHEAD, descriptor, part, end - part, 0);
         }
         long earlier = at - (PIECES_IN_FLIGHT - 1) * PIECE_BYTES;
         if (earlier >= 0

@@ -111,12 +111,11 @@ final class UnleasedFiles implements AutoCloseable {
 
   private void tick() {
     long now = System.nanoTime();
-    watches.forEach(
-        (file, watch) -> {
-          if (now - watch.due >= 0 && !watch.looking) {
-            lookIfNeeded(file, watch, now);
-          }
-        });
+    watches.forEach((file, watch) -> {
+      if (now - watch.due >= 0 && !watch.looking) {
+        lookIfNeeded(file, watch, now);
+      }
+    });
     ticking.set(false);
     tickLater();
   }
@@ -152,7 +151,7 @@ final class UnleasedFiles implements AutoCloseable {
       } finally {
         if (!leased && System.nanoTime() - watch.askedAt > ASKING_NANOS) {
           watch.askedAt = System.nanoTime();
-          var unused = fileSystem.attributes(file.inode);
+          var _ = fileSystem.attributes(file.inode);
         }
       }
     } catch (FsException e) {

@@ -205,7 +205,7 @@ public final class CacheCommands {
     parent.changed(now);
     parent.links += made instanceof Directory ? 1 : 0;
     if (present != null) {
-      var unused = inodes.unlinked(present, parent, now);
+      var _ = inodes.unlinked(present, parent, now);
     }
     return made;
   }

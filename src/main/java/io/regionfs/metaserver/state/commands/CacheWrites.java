@@ -167,7 +167,7 @@ public final class CacheWrites {
       quotas.linked(copy, parent);
       succeed(original, copy, now);
       inodes.replace(parent, entry, copy);
-      var unused = inodes.unlinked(original, parent, now);
+      var _ = inodes.unlinked(original, parent, now);
     }
     inodes.touch(parent);
     parent.changed(now);

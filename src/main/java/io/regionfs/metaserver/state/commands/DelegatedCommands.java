@@ -327,7 +327,7 @@ public final class DelegatedCommands {
     if (!held.isEmpty()) {
       held.removeIf(inode -> delegations.permits(operation.getForwarded(), inode));
     }
-    return held;
+    return List.copyOf(held);
   }
 
   private List<Long> neededToSalvage(Description command) {

@@ -10,7 +10,6 @@ import io.regionfs.metaserver.state.records.Stamp;
 import io.regionfs.proto.Evict;
 import io.regionfs.proto.EvictReason;
 import io.regionfs.proto.InodeList;
-import io.regionfs.proto.Removal;
 import io.regionfs.proto.Remove;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Victim;
@@ -57,7 +56,7 @@ public final class EvictCommand {
         Directory parent = inodes.directory(place.directory());
         inodes.strike(parent, place.entry());
         parent.modified(now);
-        Removal unused = inodes.unlinked(file, parent, now);
+        var _ = inodes.unlinked(file, parent, now);
       }
       if (!places.isEmpty()) {
         evicted.addInodes(file.id);
@@ -110,10 +109,9 @@ public final class EvictCommand {
     return victim(
         file,
         places.stream()
-            .filter(
-                place ->
-                    inodes.find(place.directory()) instanceof Directory parent
-                        && ruleOf(parent).isOver(written, now))
+            .filter(place ->
+                inodes.find(place.directory()) instanceof Directory parent
+                    && ruleOf(parent).isOver(written, now))
             .toList());
   }
 

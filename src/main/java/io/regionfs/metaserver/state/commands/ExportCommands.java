@@ -96,7 +96,7 @@ public final class ExportCommands {
   /** Ends all exported files of a home that is gone. */
   public void endAll(int home, Stamp now) {
     for (Exported exported : inodes.exports().at(home, 0, Integer.MAX_VALUE)) {
-      Reply unused = end(exported.inode(), now);
+      var _ = end(exported.inode(), now);
     }
   }
 

@@ -73,7 +73,7 @@ public final class Footprint {
         moved.add(entry.inode);
       }
     }
-    return moved;
+    return List.copyOf(moved);
   }
 
   /**

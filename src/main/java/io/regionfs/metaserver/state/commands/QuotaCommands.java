@@ -91,16 +91,15 @@ public final class QuotaCommands {
           }
           return inode.isDirectory() && quotas.isLimited(inode.id) ? Step.SKIP : Step.ENTER;
         });
-    names.forEach(
-        (file, found) -> {
-          if (file.links > found.size()) {
-            throw new RefusedException(
-                Errno.EXDEV,
-                "the file '"
-                    + found.get(0).toStringUtf8()
-                    + "' in it also has a name outside (a hard link): remove one of them, or copy it");
-          }
-        });
+    names.forEach((file, found) -> {
+      if (file.links > found.size()) {
+        throw new RefusedException(
+            Errno.EXDEV,
+            "the file '"
+                + found.get(0).toStringUtf8()
+                + "' in it also has a name outside (a hard link): remove one of them, or copy it");
+      }
+    });
   }
 
   private void setUser(SetQuota set) {
@@ -227,7 +226,7 @@ public final class QuotaCommands {
     if (own != null) {
       own.above = to;
     } else if (inode instanceof Directory directory) {
-      Use unused = recharge(directory, from, to);
+      var _ = recharge(directory, from, to);
     }
     quotas.count(to, size, 1);
     if (limits) {

@@ -102,7 +102,7 @@ public final class Renames {
     if (flags == NOREPLACE) {
       throw new RefusedException(Errno.EEXIST, "the new name exists");
     }
-    if (source.inode == target.inode) {
+    if (source.inode.id == target.inode.id) {
       return FixedReplies.NOTHING_REMOVED;
     }
     checkReplaceable(source.inode, target.inode);
@@ -114,7 +114,7 @@ public final class Renames {
 
   private Reply exchange(Place source, Place target, Stamp now) {
     checkNotBelowItself(target.inode, source.directory);
-    if (source.inode == target.inode) {
+    if (source.inode.id == target.inode.id) {
       return FixedReplies.NOTHING_REMOVED;
     }
     quotas.exchange(source.inode, source.directory, target.inode, target.directory);

@@ -128,7 +128,7 @@ public final class SalvageCommand {
   private void restrict(Inode file, int widestMode, Command change, Stamp now) {
     if ((file.mode() & ~widestMode) != 0) {
       var chmod = SetAttributes.newBuilder().setInode(file.id).setMode(file.mode() & widestMode);
-      boolean unused =
+      var _ =
           applyLate(
               change.toBuilder()
                   .setOperation(Operation.newBuilder().setSetAttributes(chmod))
@@ -162,7 +162,7 @@ public final class SalvageCommand {
             .setOldParent(old.directory())
             .setOldName(old.name())
             .setNewParent(directory(salvage, now))
-            .setNewName(nameOf(file.id, changedNames.get(changedNames.size() - 1).name()));
+            .setNewName(nameOf(file.id, changedNames.getLast().name()));
     return applyLate(
         change.toBuilder().setOperation(Operation.newBuilder().setRename(rename)).build(), now);
   }
@@ -192,7 +192,7 @@ public final class SalvageCommand {
             .setHome(salvage.getHome())
             .setReplicas(made.getReplicas())
             .build();
-    Reply unused = names.create(create, file::getInode, now);
+    Reply _ = names.create(create, file::getInode, now);
     written(salvage, file);
   }
 

@@ -103,12 +103,11 @@ final class LegacyInodeLocks implements LoggedLocks {
 
   /** Passes on the owners of all locks that conflict with this one. */
   void conflicting(FileLock lock, Consumer<LockOwner> owners) {
-    held.forEach(
-        (owner, other) -> {
-          if (conflict(owner, other, lock) != null) {
-            owners.accept(owner);
-          }
-        });
+    held.forEach((owner, other) -> {
+      if (conflict(owner, other, lock) != null) {
+        owners.accept(owner);
+      }
+    });
   }
 
   private static LockRanges.@Nullable Range conflict(LockOwner owner, Held other, FileLock lock) {
@@ -197,23 +196,19 @@ final class LegacyInodeLocks implements LoggedLocks {
   @Override
   public SnapshotLocks record(long inode) {
     SnapshotLocks.Builder record = SnapshotLocks.newBuilder();
-    held.forEach(
-        (owner, one) ->
-            one.ranges
-                .all()
-                .forEach(range -> record.addHeld(message(inode, owner, one.pid, range))));
+    held.forEach((owner, one) ->
+        one.ranges.all().forEach(range -> record.addHeld(message(inode, owner, one.pid, range))));
     return record.addAllWaiting(waiting).build();
   }
 
   @Override
   public void addTo(Fingerprint print) {
-    held.forEach(
-        (owner, one) -> {
-          print.add(owner.node()).add(owner.number()).add(owner.flock()).add(one.pid);
-          for (LockRanges.Range range : one.ranges.all()) {
-            print.add(range.first()).add(range.last()).add(range.exclusive());
-          }
-        });
+    held.forEach((owner, one) -> {
+      print.add(owner.node()).add(owner.number()).add(owner.flock()).add(one.pid);
+      for (LockRanges.Range range : one.ranges.all()) {
+        print.add(range.first()).add(range.last()).add(range.exclusive());
+      }
+    });
     for (FileLock wait : waiting) {
       print.add(wait.getNode()).add(wait.getOwner()).add(wait.getFlock()).add(wait.getPid());
       print.add(wait.getFirst()).add(wait.getLast()).add(isExclusive(wait)).add(wait.getRequest());

@@ -121,7 +121,7 @@ public final class LegacyTrees {
         return List.of();
       }
     }
-    return all;
+    return List.copyOf(all);
   }
 
   private static int variableBytes(Inode inode) {
@@ -190,10 +190,9 @@ public final class LegacyTrees {
   private long directoryOf(long file) {
     return delegations
         .of(delegations.holder(file))
-        .filter(
-            id ->
-                inodes.find(id) instanceof Directory directory
-                    && !directory.visitAfter(0, entry -> entry.inode != file))
+        .filter(id ->
+            inodes.find(id) instanceof Directory directory
+                && !directory.visitAfter(0, entry -> entry.inode != file))
         .findFirst()
         .orElseThrow(() -> new RefusedException(Errno.ENOENT, "a file without a name"));
   }

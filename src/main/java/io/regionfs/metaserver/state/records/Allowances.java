@@ -34,7 +34,7 @@ public final class Allowances {
 
   /** The file keeps what it had, although its attributes have changed. */
   void keep(Inode inode, long bytes) {
-    byInode.merge(inode.id, FileAllowance.of(bytes, false), (entry, unused) -> entry);
+    byInode.merge(inode.id, FileAllowance.of(bytes, false), (entry, _) -> entry);
     tidy(inode);
   }
 
@@ -61,12 +61,11 @@ public final class Allowances {
   /** The files for which homes have asked for more than they needed at once. */
   public List<Long> ahead() {
     List<Long> ahead = new ArrayList<>();
-    byInode.forEach(
-        (inode, entry) -> {
-          if (entry.ahead()) {
-            ahead.add(inode);
-          }
-        });
+    byInode.forEach((inode, entry) -> {
+      if (entry.ahead()) {
+        ahead.add(inode);
+      }
+    });
     return ahead;
   }
 
@@ -83,33 +82,30 @@ public final class Allowances {
 
   public List<SnapshotAllowance> records() {
     List<SnapshotAllowance> records = new ArrayList<>(byInode.size());
-    byInode.forEach(
-        (inode, entry) ->
-            records.add(
-                SnapshotAllowance.newBuilder()
-                    .setInode(inode)
-                    .setBytes(entry.bytes())
-                    .setAhead(entry.ahead())
-                    .addAllParts(entry.parts())
-                    .build()));
+    byInode.forEach((inode, entry) ->
+        records.add(
+            SnapshotAllowance.newBuilder()
+                .setInode(inode)
+                .setBytes(entry.bytes())
+                .setAhead(entry.ahead())
+                .addAllParts(entry.parts())
+                .build()));
     return records;
   }
 
   void addTo(Fingerprint print) {
-    byInode.forEach(
-        (inode, entry) -> {
-          print.add(inode).add(entry.bytes()).add(entry.ahead());
-          entry.parts().forEach(part -> print.add(part.toByteString()));
-        });
+    byInode.forEach((inode, entry) -> {
+      print.add(inode).add(entry.bytes()).add(entry.ahead());
+      entry.parts().forEach(part -> print.add(part.toByteString()));
+    });
   }
 
   public void checkInvariants(Inodes inodes) {
-    byInode.forEach(
-        (id, entry) -> {
-          assert inodes.find(id) != null : "inode " + id + " has an allowance and is gone";
-          assert entry.bytes() >= entry.parts().stream().mapToLong(part -> part.getBytes()).sum()
-              : "the parts of inode " + id + " may use more than its quota counts: " + entry;
-        });
+    byInode.forEach((id, entry) -> {
+      assert inodes.find(id) != null : "inode " + id + " has an allowance and is gone";
+      assert entry.bytes() >= entry.parts().stream().mapToLong(part -> part.getBytes()).sum()
+          : "the parts of inode " + id + " may use more than its quota counts: " + entry;
+    });
     QuotasChecked counted = QuotaCheck.run(inodes, false).getQuotasChecked();
     assert counted.getDifferencesCount() == 0 && counted.getMisplaced() == 0
         : "a quota is not the sum of its allowances: " + counted;

@@ -215,11 +215,10 @@ public final class Delegations {
   /** The nodes that have reserved {@link #EVERYTHING}. */
   public IntStream reservingEverything() {
     return holders.values().stream()
-        .filter(
-            holder ->
-                holder.journal != 0
-                    && holder.reserved != null
-                    && holder.reserved.getTopsList().contains(EVERYTHING))
+        .filter(holder ->
+            holder.journal != 0
+                && holder.reserved != null
+                && holder.reserved.getTopsList().contains(EVERYTHING))
         .mapToInt(holder -> holder.node);
   }
 

@@ -71,10 +71,10 @@ final class EntryList {
 
   /** Adds an entry. Its cookie must be larger than all others. */
   void append(Entry entry) {
-    if (chunks.isEmpty() || chunks.get(chunks.size() - 1).used == FULL) {
+    if (chunks.isEmpty() || chunks.getLast().used == FULL) {
       chunks.add(new Chunk(entry.cookie()));
     }
-    chunks.get(chunks.size() - 1).append(entry);
+    chunks.getLast().append(entry);
     size++;
   }
 

@@ -123,13 +123,12 @@ public final class Exports {
   }
 
   public void addTo(Fingerprint print) {
-    byInode.forEach(
-        (inode, exported) ->
-            print
-                .add(inode)
-                .add(exported.home)
-                .add(exported.exporter.getPid())
-                .add(exported.exporter.getStart())
-                .add(exported.ended));
+    byInode.forEach((inode, exported) ->
+        print
+            .add(inode)
+            .add(exported.home)
+            .add(exported.exporter.getPid())
+            .add(exported.exporter.getStart())
+            .add(exported.ended));
   }
 }

@@ -90,15 +90,14 @@ public final class FileCensus {
   public Reply count(FileCountsQuery query, Inodes inodes, Nodes nodes) {
     Set<Integer> asked = Set.copyOf(query.getNodesList());
     FileGroups.Builder answer = FileGroups.newBuilder();
-    counts.forEach(
-        (key, count) -> {
-          if (key.layout.parts().stream().anyMatch(ReplicaSet::lacksReplicas)
-              || key.layout.hosts().stream()
-                  .map(NodeId::value)
-                  .anyMatch(node -> asked.contains(node) || !nodes.isLiving(node))) {
-            answer.addGroupsBuilder().setLayout(key.message()).setCount(count);
-          }
-        });
+    counts.forEach((key, count) -> {
+      if (key.layout.parts().stream().anyMatch(ReplicaSet::lacksReplicas)
+          || key.layout.hosts().stream()
+              .map(NodeId::value)
+              .anyMatch(node -> asked.contains(node) || !nodes.isLiving(node))) {
+        answer.addGroupsBuilder().setLayout(key.message()).setCount(count);
+      }
+    });
     for (Nodes.Member member : nodes.all()) {
       if (!member.isLiving() && inodes.delegations().holdsAny(member.id())) {
         answer.addAbsentWithDirectories(member.id());

@@ -101,32 +101,30 @@ public final class HiddenNames {
   }
 
   public void checkInvariants(Inodes inodes) {
-    byDirectory.forEach(
-        (id, names) -> {
-          Directory directory = inodes.directory(id);
-          assert CachedInodes.isCached(directory) : "names are hidden outside of a cache: " + id;
-          for (ByteString name : names.inOrder) {
-            Entry entry = directory.find(name);
-            assert entry == null || !CachedInodes.isImported(inodes.of(entry))
-                : "a hidden name shows the origin: " + name.toStringUtf8();
-          }
-        });
+    byDirectory.forEach((id, names) -> {
+      Directory directory = inodes.directory(id);
+      assert CachedInodes.isCached(directory) : "names are hidden outside of a cache: " + id;
+      for (ByteString name : names.inOrder) {
+        Entry entry = directory.find(name);
+        assert entry == null || !CachedInodes.isImported(inodes.of(entry))
+            : "a hidden name shows the origin: " + name.toStringUtf8();
+      }
+    });
   }
 
   public List<HiddenNameList> records() {
     List<HiddenNameList> records = new ArrayList<>();
-    byDirectory.forEach(
-        (directory, names) -> {
-          int count = names.inOrder.size();
-          for (int first = 0; first == 0 || first < count; first += NAMES_IN_A_RECORD) {
-            records.add(list(directory, first, Math.min(count, first + NAMES_IN_A_RECORD)));
-          }
-        });
+    byDirectory.forEach((directory, names) -> {
+      int count = names.inOrder.size();
+      for (int first = 0; first == 0 || first < count; first += NAMES_IN_A_RECORD) {
+        records.add(list(directory, first, Math.min(count, first + NAMES_IN_A_RECORD)));
+      }
+    });
     return records;
   }
 
   public void restore(HiddenNameList record) {
-    Names unused = namesOf(record.getDirectory());
+    var _ = namesOf(record.getDirectory());
     for (int i = 0; i < record.getNamesCount(); i++) {
       add(record.getDirectory(), List.of(record.getNames(i)), record.getVersions(i));
     }

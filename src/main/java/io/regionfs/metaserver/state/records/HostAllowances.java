@@ -104,10 +104,8 @@ public final class HostAllowances {
 
   public List<HostAllowanceList> records() {
     List<HostAllowanceList> records = new ArrayList<>();
-    byNode.forEach(
-        (node, all) ->
-            records.add(
-                HostAllowanceList.newBuilder().setNode(node).addAllAllowances(all).build()));
+    byNode.forEach((node, all) ->
+        records.add(HostAllowanceList.newBuilder().setNode(node).addAllAllowances(all).build()));
     return records;
   }
 
@@ -116,16 +114,15 @@ public final class HostAllowances {
   }
 
   public void checkInvariants(Delegations delegations) {
-    byNode.forEach(
-        (node, all) -> {
-          assert delegations.hasOpenJournal(node)
-              : "node " + node + " has allowances that no journal would return";
-          assert all.stream().map(QuotaScope::of).distinct().count() == all.size()
-              : "node " + node + " has two allowances for the same files: " + all;
-          for (HostAllowance one : all) {
-            assert one.getReserved().getInodes() >= 0 && one.getReserved().getBytes() >= 0
-                : "node " + node + " has overdrawn " + one;
-          }
-        });
+    byNode.forEach((node, all) -> {
+      assert delegations.hasOpenJournal(node)
+          : "node " + node + " has allowances that no journal would return";
+      assert all.stream().map(QuotaScope::of).distinct().count() == all.size()
+          : "node " + node + " has two allowances for the same files: " + all;
+      for (HostAllowance one : all) {
+        assert one.getReserved().getInodes() >= 0 && one.getReserved().getBytes() >= 0
+            : "node " + node + " has overdrawn " + one;
+      }
+    });
   }
 }

@@ -287,10 +287,10 @@ public final class Inodes {
    */
   public boolean isWithin(Directory directory, Inode other) {
     @Nullable Inode up = directory;
-    while (up != other && up instanceof Directory child && child.parent != child.id) {
+    while (!other.equals(up) && up instanceof Directory child && child.parent != child.id) {
       up = find(child.parent);
     }
-    return up == other;
+    return other.equals(up);
   }
 
   /**

@@ -23,7 +23,7 @@ public final class LapsedWrites {
   private final Map<Integer, TreeSet<Long>> byNode = new HashMap<>();
 
   void add(int node, long file) {
-    byNode.computeIfAbsent(node, unused -> new TreeSet<>()).add(file);
+    byNode.computeIfAbsent(node, _ -> new TreeSet<>()).add(file);
   }
 
   public void end(int node, long file) {

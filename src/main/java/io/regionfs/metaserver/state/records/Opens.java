@@ -141,14 +141,13 @@ public final class Opens {
 
   List<SnapshotOpen> records() {
     List<SnapshotOpen> records = new ArrayList<>(nodes.size());
-    nodes.forEach(
-        (node, writes) ->
-            records.add(
-                SnapshotOpen.newBuilder()
-                    .setNode(node)
-                    .setWrite(writes)
-                    .setMapper(mapper(node))
-                    .build()));
+    nodes.forEach((node, writes) ->
+        records.add(
+            SnapshotOpen.newBuilder()
+                .setNode(node)
+                .setWrite(writes)
+                .setMapper(mapper(node))
+                .build()));
     return records;
   }
 

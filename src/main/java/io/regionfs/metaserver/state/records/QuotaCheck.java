@@ -75,9 +75,8 @@ public final class QuotaCheck {
         counted.merge(own, quotas.use(one), Use::plus);
       }
     }
-    byNearest.forEach(
-        (nearest, use) ->
-            quotas.chain(nearest).forEach(quota -> counted.merge(quota, use, Use::plus)));
+    byNearest.forEach((nearest, use) ->
+        quotas.chain(nearest).forEach(quota -> counted.merge(quota, use, Use::plus)));
   }
 
   private Reply compare() {

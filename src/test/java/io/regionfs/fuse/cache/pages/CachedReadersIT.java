@@ -235,15 +235,14 @@ class CachedReadersIT extends CommonCluster {
         FileChannel channel = file.held.get(random.nextInt(file.held.size())).channel;
         CountDownLatch reading = new CountDownLatch(1);
         readers.add(
-            threads.submit(
-                () -> {
-                  reading.countDown();
-                  while (!over.get()) {
-                    channel.read(ByteBuffer.allocate(20_000), 0);
-                    LockSupport.parkNanos(RACING_PAUSE_NANOS);
-                  }
-                  return null;
-                }));
+            threads.submit(() -> {
+              reading.countDown();
+              while (!over.get()) {
+                channel.read(ByteBuffer.allocate(20_000), 0);
+                LockSupport.parkNanos(RACING_PAUSE_NANOS);
+              }
+              return null;
+            }));
         reading.await();
       }
       change.run();

@@ -74,20 +74,19 @@ final class Interleaving {
   void start(String name, Runnable work) {
     Task task = new Task(++started, name);
     tasks.put(task.id, task);
-    THREADS.execute(
-        () -> {
-          try {
-            awaitTurn(task);
-            work.run();
-            tasks.remove(task.id);
-            passOn();
-          } catch (RuntimeException | AssertionError e) {
-            if (failure == null) {
-              failure = e;
-              main.turn.release();
-            }
-          }
-        });
+    THREADS.execute(() -> {
+      try {
+        awaitTurn(task);
+        work.run();
+        tasks.remove(task.id);
+        passOn();
+      } catch (RuntimeException | AssertionError e) {
+        if (failure == null) {
+          failure = e;
+          main.turn.release();
+        }
+      }
+    });
   }
 
   /** Returns when all threads have ended. A failure comes with the last events. */

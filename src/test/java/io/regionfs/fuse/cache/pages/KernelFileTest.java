@@ -154,10 +154,9 @@ class KernelFileTest {
 
   @Test
   void fetchedBytesAreStaleUnlessAWriteBackEndsThem() {
-    assertThatThrownBy(
-            () ->
-                raceAhead(
-                    Release.LINUX_6_8, "STORE_ALL", 2000, host -> host.announcesWriteBacks = false))
+    assertThatThrownBy(() ->
+            raceAhead(
+                Release.LINUX_6_8, "STORE_ALL", 2000, host -> host.announcesWriteBacks = false))
         .hasMessageContaining("the answer to the READ");
   }
 
@@ -228,7 +227,7 @@ class KernelFileTest {
               host.kernel.fsync(host.state::onSynced);
             } else if (before.equals("write-back and stat")) {
               host.kernel.sync();
-              long unused = host.kernel.stat(false);
+              var _ = host.kernel.stat(false);
             }
             assertThat(extend(host, 0)).isOne();
           });
@@ -252,28 +251,26 @@ class KernelFileTest {
 
   @Test
   void readersFindOldBytesUnlessARecallRevokesThePages() {
-    assertThatThrownBy(
-            () ->
-                race(
-                    Release.LINUX_7_3,
-                    "READ, READ, OTHER_RECALLS",
-                    2000,
-                    Long.MAX_VALUE,
-                    host -> host.announcesRecalls = false))
+    assertThatThrownBy(() ->
+            race(
+                Release.LINUX_7_3,
+                "READ, READ, OTHER_RECALLS",
+                2000,
+                Long.MAX_VALUE,
+                host -> host.announcesRecalls = false))
         .hasMessageContaining("read byte");
   }
 
   @Test
   void readersFindZerosUnlessPaddingIsDropped() {
     for (Release release : Release.values()) {
-      assertThatThrownBy(
-              () ->
-                  race(
-                      release,
-                      "READ, READ, STAT, OTHER_APPENDS",
-                      2000,
-                      Long.MAX_VALUE,
-                      host -> host.dropsPadding = false))
+      assertThatThrownBy(() ->
+              race(
+                  release,
+                  "READ, READ, STAT, OTHER_APPENDS",
+                  2000,
+                  Long.MAX_VALUE,
+                  host -> host.dropsPadding = false))
           .hasMessageContaining("read byte");
     }
   }
@@ -282,14 +279,13 @@ class KernelFileTest {
   @ValueSource(strings = {"APPEND STAT", "LENGTHEN"})
   void appendsBecomeZerosUnlessTheSizeCoversAllTwins(String growth) {
     String programs = "STORE_HEADER, SYNC RECLAIM, OTHER_APPENDS, " + growth;
-    assertThatThrownBy(
-            () ->
-                race(
-                    Release.LINUX_7_3,
-                    programs,
-                    2000,
-                    Long.MAX_VALUE,
-                    host -> host.announcesStores = false))
+    assertThatThrownBy(() ->
+            race(
+                Release.LINUX_7_3,
+                programs,
+                2000,
+                Long.MAX_VALUE,
+                host -> host.announcesStores = false))
         .hasMessageContaining("stored byte");
   }
 }

@@ -134,11 +134,10 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
     state.mayBe(ANY);
     open(LibC.O_RDONLY);
     twins.beginStores();
-    memory.kernel(
-        (inode, offset, length) -> {
-          drop(offset, length == ANY ? ANY : offset + length);
-          kernel.awaitWriteBacks();
-        });
+    memory.kernel((inode, offset, length) -> {
+      drop(offset, length == ANY ? ANY : offset + length);
+      kernel.awaitWriteBacks();
+    });
   }
 
   private static <T> T fake(Class<T> type, BiFunction<String, Object[], @Nullable Object> calls) {
@@ -159,7 +158,7 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
   }
 
   byte[] file() {
-    return versions.get(versions.size() - 1);
+    return versions.getLast();
   }
 
   void resizeAtHome(long size) {
@@ -200,7 +199,7 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
   /** As {@code PageCoherence} at a lock. */
   void refresh() {
     kernel.sync();
-    long unused =
+    long _ =
         new PageUpdate(this::now, bytes -> Buffer.of(new byte[0]))
             .run(twins, region, When.ALWAYS, Unlogged.COMPARE);
   }
@@ -281,7 +280,7 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
     leased = false;
     threads.preempt();
     if (announcesRecalls) {
-      boolean unused = state.onLeaseEnded();
+      var _ = state.onLeaseEnded();
     }
     threads.preempt();
     change.run();
@@ -433,11 +432,10 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
           @Override
           public Runnable asking(Attributes told, LongSupplier size, int attempts) {
             return () ->
-                kernel.getattr(
-                    answer ->
-                        answer.accept(
-                            new ModelKernel.Attributes(
-                                Math.min(size(), size.getAsLong()), versions.size())));
+                kernel.getattr(answer ->
+                    answer.accept(
+                        new ModelKernel.Attributes(
+                            Math.min(size(), size.getAsLong()), versions.size())));
           }
         });
     return Reach.DONE;

@@ -291,7 +291,7 @@ final class ModelKernel {
 
   /** filemap_read. The reader keeps its earlier pages while it waits for a later one. */
   byte[] read() {
-    long unused = stat(true);
+    var _ = stat(true);
     ByteArrayOutputStream copied = new ByteArrayOutputStream();
     while (copied.size() < size && copied.size() % PAGE == 0) {
       Page page = pages.get((long) copied.size());
@@ -343,14 +343,13 @@ final class ModelKernel {
     PageRequest read = new PageRequest(start, batch.size() * PAGE, threads.self(), ++requests);
     Optional<byte[]> answer = request("read", reply -> node.read(read, reply));
     for (Page page : batch) {
-      answer.ifPresent(
-          bytes ->
-              System.arraycopy(
-                  Arrays.copyOf(bytes, read.length()),
-                  (int) (page.start - start),
-                  page.bytes,
-                  0,
-                  PAGE));
+      answer.ifPresent(bytes ->
+          System.arraycopy(
+              Arrays.copyOf(bytes, read.length()),
+              (int) (page.start - start),
+              page.bytes,
+              0,
+              PAGE));
       page.upToDate = answer.isPresent();
       page.locked = false;
     }

@@ -158,15 +158,14 @@ final class ModelRace {
     List<byte[]> during = host.versions.subList(first, host.versions.size());
     kernel
         .mapped()
-        .forEach(
-            (start, page) -> {
-              for (int at = 1; at < page.length && start + at < length; at += RECORD) {
-                int offset = (int) (start + at);
-                assertThat(during.stream().map(file -> file[offset]))
-                    .as("mapped byte %d", offset)
-                    .contains(page[at]);
-              }
-            });
+        .forEach((start, page) -> {
+          for (int at = 1; at < page.length && start + at < length; at += RECORD) {
+            int offset = (int) (start + at);
+            assertThat(during.stream().map(file -> file[offset]))
+                .as("mapped byte %d", offset)
+                .contains(page[at]);
+          }
+        });
   }
 
   private void checkThatOnlyAChangedPageIsDropped() {
@@ -311,13 +310,12 @@ final class ModelRace {
   }
 
   private void rewrite(int self) {
-    kernel.openEmpty(
-        answer -> {
-          resize(0);
-          host.state.onRequestOf(self, false);
-          host.state.onEmptying(true);
-          answer.accept(0L);
-        });
+    kernel.openEmpty(answer -> {
+      resize(0);
+      host.state.onRequestOf(self, false);
+      host.state.onEmptying(true);
+      answer.accept(0L);
+    });
     host.state.onEmptying(false);
     kernel.extend(
         false,

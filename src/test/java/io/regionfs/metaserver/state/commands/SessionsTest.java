@@ -3,7 +3,6 @@ package io.regionfs.metaserver.state.commands;
 import static io.regionfs.metaserver.state.Tree.ROOT;
 import static io.regionfs.metaserver.state.Tree.errno;
 import static io.regionfs.metaserver.state.Tree.inode;
-import static io.regionfs.metaserver.state.Tree.values;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.meta.Messages;
@@ -79,7 +78,7 @@ class SessionsTest {
   void theOnlyWritersValuesAreFinal() {
     tree.open(file, A, true);
     tree.open(file, B, false);
-    tree.closeWrite(file, A, values(file, 10, 5_000));
+    tree.closeWrite(file, A, Tree.values(file, 10, 5_000));
     assertThat(atHome()).isFalse();
     assertThat(size()).isEqualTo(10);
     Attributes settled = tree.attributes(file);
@@ -87,7 +86,7 @@ class SessionsTest {
     assertThat(settled.getCtime()).isEqualTo(settled.getBtime());
     tree.open(file, B, true);
     assertThat(atHome()).isTrue();
-    tree.closeWrite(file, B, values(file, 7, 6_000));
+    tree.closeWrite(file, B, Tree.values(file, 7, 6_000));
     assertThat(size()).isEqualTo(7);
     assertThat(atHome()).isFalse();
   }
@@ -97,22 +96,22 @@ class SessionsTest {
     tree.open(file, A, true);
     tree.open(file, B, true);
     long later = tree.now() + 10;
-    tree.closeWrite(file, B, values(file, 20, later));
+    tree.closeWrite(file, B, Tree.values(file, 20, later));
     assertThat(atHome()).isTrue();
-    tree.settle(values(file, 15, later));
+    tree.settle(Tree.values(file, 15, later));
     assertThat(size()).as("not while someone writes").isEqualTo(20);
-    tree.closeWrite(file, A, values(file, 10, later - 5));
+    tree.closeWrite(file, A, Tree.values(file, 10, later - 5));
     assertThat(size()).as("A asked the home before B wrote").isEqualTo(20);
     assertThat(atHome()).isTrue();
-    tree.settle(values(file, 20, later));
+    tree.settle(Tree.values(file, 20, later));
     assertThat(atHome()).isFalse();
-    tree.settle(values(file, 10, later - 5));
+    tree.settle(Tree.values(file, 10, later - 5));
     assertThat(size()).as("settled once").isEqualTo(20);
   }
 
   private Reply closeAll(int node, long size, long time) {
     return tree.close(
-        Close.newBuilder().setInode(file).setNode(node).setSettled(values(file, size, time)));
+        Close.newBuilder().setInode(file).setNode(node).setSettled(Tree.values(file, size, time)));
   }
 
   @Test
@@ -150,7 +149,7 @@ class SessionsTest {
     assertThat(tree.close(file, A).getRemoval().getDeadInode()).isZero();
     assertThat(tree.close(file, B).getRemoval().getDeadInode()).isZero();
     assertThat(tree.close(99, B)).isEqualTo(FixedReplies.NOTHING_REMOVED);
-    assertThat(tree.closeWrite(file, B, values(file, 3, 3)).getErrno()).isZero();
+    assertThat(tree.closeWrite(file, B, Tree.values(file, 3, 3)).getErrno()).isZero();
     assertThat(size()).isZero();
     assertThat(atHome()).as("A ended without values").isTrue();
   }
@@ -207,7 +206,7 @@ class SessionsTest {
     assertThat(tree.namespace.inodes().dead(Tree.HOME, 10)).containsExactly(gone);
     assertThat(atHome()).as("until someone asked the home").isTrue();
     assertThat(errno(tree.open(file, A, false))).isEqualTo(Errno.ESTALE);
-    tree.settle(values(file, 77, 5));
+    tree.settle(Tree.values(file, 77, 5));
     assertThat(atHome()).isFalse();
     assertThat(size()).isEqualTo(77);
   }

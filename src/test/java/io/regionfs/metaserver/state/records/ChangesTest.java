@@ -3,7 +3,6 @@ package io.regionfs.metaserver.state.records;
 import static io.regionfs.metaserver.state.Tree.ROOT;
 import static io.regionfs.metaserver.state.Tree.bytes;
 import static io.regionfs.metaserver.state.Tree.inode;
-import static io.regionfs.metaserver.state.Tree.values;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -84,10 +83,10 @@ class ChangesTest {
     tree.close(file, B);
     assertThat(changed()).as("a sole writer again").containsExactly(file);
     long now = tree.now();
-    tree.settle(values(file, 3, now));
+    tree.settle(Tree.values(file, 3, now));
     assertThat(changed()).as("still written").isEmpty();
     tree.close(file, A);
-    tree.settle(values(file, 3, now));
+    tree.settle(Tree.values(file, 3, now));
     assertThat(changed()).containsExactly(file);
     Close.Builder read = Close.newBuilder().setInode(file).setNode(A);
     tree.close(read.clone().setAtime(Messages.time(tree.now() + 5)));

@@ -144,7 +144,7 @@ class DirectoryTest {
     List<DirectoryEntry> entries = new ArrayList<>();
     DirectoryPage page = DirectoryPage.getDefaultInstance();
     while (!page.getLast()) {
-      long after = entries.isEmpty() ? 0 : entries.get(entries.size() - 1).getCookie();
+      long after = entries.isEmpty() ? 0 : entries.getLast().getCookie();
       ListQuery.Builder list = ListQuery.newBuilder().setDirectory(Tree.ROOT).setAttributes(true);
       Query query = Query.newBuilder().setList(list.setAfterCookie(after)).build();
       page = tree.namespace.query(query).getPage();
