@@ -90,9 +90,12 @@ public final class Agents implements AutoCloseable {
         "connecting", hosts, AgentCall.OPEN, host -> Objects.requireNonNull(requests.get(host)));
   }
 
-  /** Reports the hosts that fall silent or lose their connection while the condition holds. */
-  public void watchHosts(BooleanSupplier wanted) {
-    new HostWatch(links, launcher, reporter, wanted).start();
+  /**
+   * Reports the hosts that fall silent, and those that lose their connection while the condition
+   * holds.
+   */
+  public void watchHosts(ClusterPlan plan, BooleanSupplier wanted) {
+    new HostWatch(links, launcher, reporter, plan.replicaHosts(), wanted).start();
   }
 
   /**
@@ -131,20 +134,17 @@ public final class Agents implements AutoCloseable {
     Map<String, CompletableFuture<R>> sent = send(hosts, call, host -> request);
     Map<String, String> failures = new ConcurrentSkipListMap<>();
     List<CompletableFuture<?>> noted = new ArrayList<>();
-    sent.forEach(
-        (host, reply) ->
-            noted.add(
-                reply.whenComplete(
-                    (value, e) -> failures.put(host, e == null ? "" : messageOf(e)))));
-    var unused =
+    sent.forEach((host, reply) ->
+        noted.add(
+            reply.whenComplete((value, e) -> failures.put(host, e == null ? "" : messageOf(e)))));
+    var _ =
         CompletableFuture.allOf(noted.toArray(CompletableFuture<?>[]::new))
             .whenComplete((value, e) -> reporter.say(failures));
     return () -> {
       var reported = await(step, new LinkedHashMap<>(sent), call.timeout(), call.timeout());
-      reported.failures.forEach(
-          (host, reason) ->
-              Objects.requireNonNull(sent.get(host))
-                  .completeExceptionally(new CommandException(reason)));
+      reported.failures.forEach((host, reason) ->
+          Objects.requireNonNull(sent.get(host))
+              .completeExceptionally(new CommandException(reason)));
     };
   }
 
@@ -166,7 +166,7 @@ public final class Agents implements AutoCloseable {
 
   public <Q, R> R one(String step, String host, AgentCall<Q, R> call, Q request)
       throws InterruptedException {
-    return Objects.requireNonNull(all(step, List.of(host), call, unused -> request).get(host));
+    return Objects.requireNonNull(all(step, List.of(host), call, _ -> request).get(host));
   }
 
   /** Names the programs that use the mounts of these hosts. */
@@ -183,7 +183,7 @@ public final class Agents implements AutoCloseable {
     List<String> lines = Reporter.lines(failures);
     if (!lines.isEmpty()) {
       lines.subList(0, lines.size() - 1).forEach(reporter::say);
-      throw new CommandException(lines.get(lines.size() - 1));
+      throw new CommandException(lines.getLast());
     }
   }
 
@@ -299,9 +299,8 @@ public final class Agents implements AutoCloseable {
       Results<String> results = await("finishing", goodbyes, GOODBYE, GOODBYE);
       reporter.say(results.replies);
       results.failures.keySet().forEach(host -> link(host).abort());
-      results.failures.replaceAll(
-          (host, reason) ->
-              "did not confirm that it has cleaned up; 'regionfs down' with --hosts removes what is left");
+      results.failures.replaceAll((host, reason) ->
+          "did not confirm that it has cleaned up; 'regionfs down' with --hosts removes what is left");
       reporter.say(results.failures);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt(); // the agents finish by themselves

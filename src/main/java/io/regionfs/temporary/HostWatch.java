@@ -5,14 +5,16 @@ import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
 /**
- * Tells the user about hosts that fail while a command runs. It only reports: a host that is silent
- * may come back, and Slurm or TCP takes minutes to give it up.
+ * Tells the user about hosts that fail while a command runs, or fall silent until its files are
+ * saved. It only reports: a host that is silent may come back, and Slurm or TCP takes minutes to
+ * give it up.
  */
 final class HostWatch {
   private static final Duration SILENCE = AgentCall.HEARTBEAT.multipliedBy(3);
@@ -20,16 +22,22 @@ final class HostWatch {
   private final Map<String, AgentLink> links;
   private final Launcher launcher;
   private final Reporter reporter;
+  private final List<String> replicaHosts;
   private final BooleanSupplier wanted;
 
   /**
-   * @param wanted the watch ends when this is false
+   * @param wanted broken connections are reported while this is true
    */
   HostWatch(
-      Map<String, AgentLink> links, Launcher launcher, Reporter reporter, BooleanSupplier wanted) {
+      Map<String, AgentLink> links,
+      Launcher launcher,
+      Reporter reporter,
+      List<String> replicaHosts,
+      BooleanSupplier wanted) {
     this.links = Map.copyOf(links);
     this.launcher = launcher;
     this.reporter = reporter;
+    this.replicaHosts = List.copyOf(replicaHosts);
     this.wanted = wanted;
   }
 
@@ -52,20 +60,33 @@ final class HostWatch {
     Map<String, Silence> silences = new HashMap<>();
     Set<String> reported = new HashSet<>();
     try {
-      while (wanted.getAsBoolean()) {
-        links.forEach(
-            (host, link) -> {
-              Silence silence = silences.computeIfAbsent(host, key -> new Silence());
-              boolean silent = silence.exceeds(SILENCE, link.messages());
-              if (!link.hasEnded() && (silent ? reported.add(host) : reported.remove(host))) {
-                reporter.say(silent ? warning(host) : host + " answers again");
-              }
-            });
+      while (!links.values().stream().allMatch(AgentLink::hasEnded)) {
+        boolean hadMajority = !lacksMajority(reported);
+        links.forEach((host, link) -> {
+          Silence silence = silences.computeIfAbsent(host, key -> new Silence());
+          boolean silent = silence.exceeds(SILENCE, link.messages());
+          if (!link.hasEnded() && (silent ? reported.add(host) : reported.remove(host))) {
+            reporter.say(silent ? warning(host) : host + " answers again");
+          }
+        });
+        if (hadMajority && lacksMajority(reported)) {
+          reporter.say(
+              "file calls and the last copies wait for the metadata replicas on "
+                  + String.join(", ", replicasAmong(reported)));
+        }
         TimeUnit.MILLISECONDS.sleep(Silence.TICK_MILLIS);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
+  }
+
+  private boolean lacksMajority(Set<String> silent) {
+    return 2 * replicasAmong(silent).size() >= replicaHosts.size();
+  }
+
+  private List<String> replicasAmong(Set<String> hosts) {
+    return replicaHosts.stream().filter(hosts::contains).toList();
   }
 
   private String warning(String host) {

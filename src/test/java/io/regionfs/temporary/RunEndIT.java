@@ -24,7 +24,8 @@ class RunEndIT {
         echo new >out/db; rm out/db-wal out/done
         END
         regionfs run /tmp/m --hosts gpu01,gpu02 --memory 32M --stage-in job --stage-out job/out --stage-out-from out \\
-          --stage-out-delete -- sh -e command >&2 && cd job/out && ls && cat a d/a db && readlink input""";
+          --stage-out-delete -- sh -e command >&2 && cd job/out && ls && cat a d/a db && readlink input\
+        """;
     try (SshHosts hosts = new SshHosts(2)) {
       Shell.Result result = hosts.on("gpu01", script).succeeded();
       assertThat(result.err())
@@ -44,7 +45,8 @@ class RunEndIT {
       String keepsAll =
           """
           job /tmp/a 'for i in 1 2 3 4 5; do head -c 4M /dev/urandom >/tmp/a/ck/$i; done
-            until grep -q "frees no memory" log; do sleep 0.1; done; touch /tmp/a/scratch'""";
+            until grep -q "frees no memory" log; do sleep 0.1; done; touch /tmp/a/scratch'\
+          """;
       assertThat(hosts.on("gpu01", job + keepsAll).out())
           .contains("/tmp/a/ck holds")
           .doesNotContain("are deleted", "was written in");
@@ -66,7 +68,8 @@ class RunEndIT {
         END
         mkdir out; echo whole >out/array
         job() { regionfs run /tmp/m --hosts gpu01 --memory 32M -o nopassthrough "$@" -- python3 fill.py 2>&1 | grep -c '/tmp/m/array is incomplete'; echo ${PIPESTATUS[0]}; }
-        job; job --stage-out out; cat out/array; ls out; regionfs down /tmp/m --hosts gpu01 >&2""";
+        job; job --stage-out out; cat out/array; ls out; regionfs down /tmp/m --hosts gpu01 >&2\
+        """;
     try (SshHosts hosts = new SshHosts(1)) {
       Shell.Result result = hosts.on("gpu01", script);
       assertThat(result.out()).as(result.err()).isEqualTo("1\n1\n1\n1\nwhole\narray\nempty\n");
@@ -81,7 +84,8 @@ class RunEndIT {
         ssh gpu02 '%1$s'; sleep 8; mkdir /tmp/m/one && echo survived
         ssh gpu03 '%1$s'; while :; do mkdir -p /tmp/m/two; sleep 1; done
         END
-        regionfs run /tmp/m --hosts 'gpu[01-03]' --memory 32M --grace 1h --stage-out out -- sh command"""
+        regionfs run /tmp/m --hosts 'gpu[01-03]' --memory 32M --grace 1h --stage-out out -- sh command\
+        """
             .formatted(KILL_REPLICA);
     try (SshHosts hosts = new SshHosts(3)) {
       Shell.Result result = hosts.on("gpu01", script);
@@ -94,12 +98,31 @@ class RunEndIT {
 
   @Test
   void aLastPassDoesNotWaitForADeadReplica() throws Exception {
-    String script =
-        "regionfs run /tmp/m --hosts gpu01 --memory 32M --persist ck=saved -- sh -c 'echo x >/tmp/m/ck/f; %s'";
     try (SshHosts hosts = new SshHosts(1)) {
-      Shell.Result result = hosts.on("gpu01", script.formatted(KILL_REPLICA));
+      Shell.Result result =
+          hosts.on(
+              "gpu01",
+              "regionfs run /tmp/m --hosts gpu01 --memory 32M --persist ck=saved -- sh -c 'echo x >/tmp/m/ck/f; %s'"
+                  .formatted(KILL_REPLICA));
       assertThat(result.err()).contains("cannot come back").doesNotContain("stays up");
       assertThat(result.exit()).isOne();
+      hosts.awaitNoTraces();
+    }
+  }
+
+  @Test
+  void aLastPassThatWaitsForACutOffReplicaSaysSo() throws Exception {
+    String script =
+        """
+        regionfs run /tmp/m --hosts gpu01 --memory 32M --persist ck=saved -- \\
+          sh -c 'echo x >/tmp/m/ck/f; ip link set gpu01 down' >log 2>&1 &
+        timeout 70 sh -c 'until grep -q "metadata replicas" log; do sleep 0.2; done'
+        ip link set gpu01 up
+        wait $!; echo "exit $?"; cat log\
+        """;
+    try (SshHosts hosts = new SshHosts(1)) {
+      assertThat(hosts.on("login", script).out())
+          .contains("gpu01 has not answered for 30 s", "wait for the metadata replicas on gpu01");
       hosts.awaitNoTraces();
     }
   }

@@ -253,7 +253,7 @@ public final class RunCommand implements Callable<Integer> {
     }
     jobEnd.onFinishing(false);
     persisted.close();
-    var unused = giveUp(cluster.plan(), agents, persisted);
+    var _ = giveUp(cluster.plan(), agents, persisted);
     return ExitCodes.FAILED;
   }
 
@@ -283,7 +283,7 @@ public final class RunCommand implements Callable<Integer> {
       throws IOException, InterruptedException {
     ClusterPlan plan = cluster.plan();
     AtomicBoolean running = new AtomicBoolean(true);
-    agents.watchHosts(running::get);
+    agents.watchHosts(plan, running::get);
     caches.awaitImportsBeforeLoad();
     persisted.start(agents, cluster.hosts());
     caches.awaitImports();
@@ -337,7 +337,7 @@ public final class RunCommand implements Callable<Integer> {
   /** Removes a filesystem that is lost. It may have been kept for its last pass. */
   private boolean giveUp(ClusterPlan plan, Agents agents, PersistedDirectories persisted) {
     try {
-      var unused = agents.each("unmounting", plan.hosts(), AgentCall.REMOVE, any -> Agents.NOTHING);
+      var _ = agents.each("unmounting", plan.hosts(), AgentCall.REMOVE, any -> Agents.NOTHING);
     } catch (InterruptedException e) {
       say("interrupted");
     }
