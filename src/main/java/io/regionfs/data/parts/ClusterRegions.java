@@ -140,9 +140,6 @@ public final class ClusterRegions implements Regions {
       try {
         return operation.apply(layout);
       } catch (PartFailure e) {
-        if (e.failure().errno() == Errno.EAGAIN && retry.hasOutlastedFailOver()) {
-          throw e.failure();
-        }
         layout = Objects.requireNonNullElse(retry.after(e, layout), layout);
       }
     }

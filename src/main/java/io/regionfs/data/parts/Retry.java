@@ -262,11 +262,6 @@ final class Retry {
     return failure;
   }
 
-  /** Whether a host that was becoming the primary when the operation began should be it now. */
-  boolean hasOutlastedFailOver() {
-    return isLaterThan(FAIL_OVER_NANOS);
-  }
-
   private boolean isLaterThan(long nanos) {
     return environment.nanos() - start > nanos;
   }

@@ -13,6 +13,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
+import io.regionfs.threads.Environment;
 import io.regionfs.threads.SystemEnvironment;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
@@ -22,6 +23,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What programs see while their host replaces a region's former home. */
 @Timeout(60)
@@ -33,11 +36,19 @@ final class ClusterRegionsTest {
   private @Nullable Duration timeout;
   private final AtomicInteger refusals = new AtomicInteger(2);
 
+  /** For how long the host stands still with each refusal. */
+  private Duration stopped = Duration.ZERO;
+
   private final Region found = fake(Region.class, (proxy, method, arguments) -> null);
 
   private final ClusterRegions regions =
       new ClusterRegions(
-          SystemEnvironment.ofProcess(),
+          fake(
+              Environment.class,
+              (proxy, method, arguments) ->
+                  method.getName().equals("nanos")
+                      ? System.nanoTime() + stopped.multipliedBy(-refusals.get()).toNanos()
+                      : method.invoke(SystemEnvironment.ofProcess(), arguments)),
           fake(
               Regions.class,
               (proxy, method, arguments) -> {
@@ -60,8 +71,10 @@ final class ClusterRegionsTest {
     return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, answers));
   }
 
-  @Test
-  void openingWaitsForTheNewHome() {
+  @ParameterizedTest
+  @ValueSource(ints = {0, 600})
+  void openingWaitsForTheNewHome(int stoppedSeconds) {
+    stopped = Duration.ofSeconds(stoppedSeconds);
     try (Region region = regions.open(INODE, HOME, false)) {
       region.truncate(0);
     }
