@@ -1,9 +1,12 @@
 package io.regionfs.nio;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.MappedByteBuffer;
 import java.nio.channels.AsynchronousCloseException;
@@ -339,9 +342,6 @@ final class ClusterFileChannel extends FileChannel {
     }
     requireNotNegative(to);
     requireNotNegative(count);
-    if (to > size()) {
-      return 0;
-    }
     if (source instanceof ClusterFileChannel other) {
       other.requireReadable();
       if (other.fileSystem == fileSystem) {
@@ -359,13 +359,24 @@ final class ClusterFileChannel extends FileChannel {
 
   @Override
   public MappedByteBuffer map(MapMode mapMode, long from, long size) throws IOException {
-    requireOpen();
-    Objects.requireNonNull(mapMode);
-    requireNotNegative(from);
-    requireNotNegative(size);
     if (size > Integer.MAX_VALUE) {
       throw new IllegalArgumentException("Size exceeds Integer.MAX_VALUE");
     }
+    checkMapping(mapMode, from, size);
+    return MappedCopy.of(this, from, size, copy -> copy.map(mapMode, 0, size));
+  }
+
+  @Override
+  public MemorySegment map(MapMode mapMode, long from, long size, Arena arena) throws IOException {
+    Objects.requireNonNull(arena);
+    checkMapping(mapMode, from, size);
+    return MappedCopy.of(this, from, size, copy -> copy.map(mapMode, 0, size, arena));
+  }
+
+  private void checkMapping(MapMode mapMode, long from, long size) throws ClosedChannelException {
+    requireOpen();
+    requireNotNegative(from);
+    requireNotNegative(size);
     requireReadable();
     if (!mapMode.equals(MapMode.READ_ONLY)) {
       requireWritable();
@@ -377,7 +388,6 @@ final class ClusterFileChannel extends FileChannel {
               + " would not reach other hosts: write through the channel, or map the file in a"
               + " mount");
     }
-    return MappedCopy.of(this, mapMode, from, (int) size);
   }
 
   @Override
@@ -404,16 +414,19 @@ final class ClusterFileChannel extends FileChannel {
       requireWritable();
     }
     ClusterFileLock wanted = new ClusterFileLock(this, from, size, shared);
-    boolean completed = false;
+    // The wait is outside enter and leave, which would take the interrupt of endWaits for a
+    // program's.
     enter();
+    leave(true);
     try {
-      FileLock taken = takeLock(wanted, wait);
-      completed = true;
-      return taken;
+      return takeLock(wanted, wait);
     } catch (FsException e) {
+      if (interruptible && e.errno() == Errno.EINTR && isOpen()) {
+        Thread.currentThread().interrupt();
+        enter();
+      }
+      leave(false);
       throw Failures.of(e, path, null);
-    } finally {
-      leave(completed);
     }
   }
 

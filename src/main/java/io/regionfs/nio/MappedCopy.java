@@ -3,9 +3,7 @@ package io.regionfs.nio;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.MappedByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.channels.FileChannel.MapMode;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -18,13 +16,18 @@ import java.nio.file.StandardOpenOption;
 final class MappedCopy {
   private static final Path SHARED_MEMORY = Path.of("/dev/shm");
 
+  /** Maps all of the copy. */
+  interface Mapper<T> {
+    T map(FileChannel copy) throws IOException;
+  }
+
   private MappedCopy() {}
 
   /**
    * @throws IOException if the file ends before the mapping would, as for a file that is open for
    *     reading
    */
-  static MappedByteBuffer of(ClusterFileChannel source, MapMode mode, long from, int size)
+  static <T> T of(ClusterFileChannel source, long from, long size, Mapper<T> mapper)
       throws IOException {
     boolean isMemory = Files.isWritable(SHARED_MEMORY);
     Path file =
@@ -38,15 +41,15 @@ final class MappedCopy {
             StandardOpenOption.WRITE,
             StandardOpenOption.DELETE_ON_CLOSE)) {
       fill(copy, source, from, size);
-      return copy.map(mode, 0, size);
+      return mapper.map(copy);
     } finally {
       Files.deleteIfExists(file);
     }
   }
 
-  private static void fill(FileChannel copy, ClusterFileChannel source, long from, int size)
+  private static void fill(FileChannel copy, ClusterFileChannel source, long from, long size)
       throws IOException {
-    ByteBuffer buffer = ByteBuffer.allocate(Math.min(size, ChannelBuffers.MOST_BYTES));
+    ByteBuffer buffer = ByteBuffer.allocate((int) Math.min(size, ChannelBuffers.MOST_BYTES));
     long done = 0;
     while (done < size) {
       buffer.clear().limit((int) Math.min(buffer.capacity(), size - done));

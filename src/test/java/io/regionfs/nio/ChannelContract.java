@@ -17,6 +17,8 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.MappedByteBuffer;
 import java.nio.channels.Channels;
@@ -238,7 +240,7 @@ public interface ChannelContract {
       assertThat(out.transferFrom(in, 5, 100)).isEqualTo(10);
       assertThat(in.position()).isEqualTo(10);
       assertThat(in.transferTo(10, 5, out)).isZero();
-      assertThat(out.transferFrom(in.position(0), 100, 5)).isZero();
+      assertThat(out.transferFrom(in.position(0), 17, 2)).isEqualTo(2);
       ByteArrayOutputStream elsewhere = new ByteArrayOutputStream();
       assertThat(in.transferTo(7, 100, Channels.newChannel(elsewhere))).isEqualTo(3);
       assertThat(elsewhere).hasToString("789");
@@ -247,7 +249,7 @@ public interface ChannelContract {
                   Channels.newChannel(new ByteArrayInputStream("xyz".getBytes(UTF_8))), 1, 2))
           .isEqualTo(2);
     }
-    assertThat(copy).hasContent("2xy560123456789");
+    assertThat(copy).hasContent("2xy560123456789\0\0" + "01");
   }
 
   @Test
@@ -264,6 +266,19 @@ public interface ChannelContract {
     own.put(0, (byte) 'x');
     assertThat(UTF_8.decode(own).toString()).isEqualTo("x123456789");
     assertThat(file).hasContent("0123456789");
+  }
+
+  @Test
+  default void aMappedSegmentOutlivesItsChannelAndEndsWithItsArena() throws IOException {
+    MemorySegment segment;
+    try (Arena arena = Arena.ofConfined()) {
+      try (FileChannel channel = FileChannel.open(file("0123456789"), READ)) {
+        segment = channel.map(MapMode.READ_ONLY, 2, 5, arena);
+      }
+      assertThat(UTF_8.decode(segment.asByteBuffer()).toString()).isEqualTo("23456");
+      assertThat(segment.isReadOnly()).isTrue();
+    }
+    assertThat(segment.scope().isAlive()).isFalse();
   }
 
   @Test

@@ -14,6 +14,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.AsynchronousCloseException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
+import java.nio.channels.FileLockInterruptionException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.AtomicMoveNotSupportedException;
@@ -36,6 +37,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -203,6 +205,26 @@ class ClusterFileSystemTest {
       there.close();
       assertThat(waiting.get(DEADLINE_SECONDS, TimeUnit.SECONDS)).isFalse();
       assertThat(held.isValid()).isTrue();
+    }
+  }
+
+  @Test
+  void anInterruptEndsAWaitForALockAndClosesTheChannel() throws Exception {
+    Path file = Files.createFile(one.getPath("/file"));
+    try (FileChannel here = FileChannel.open(file, StandardOpenOption.WRITE);
+        FileChannel there = FileChannel.open(two.getPath("/file"), StandardOpenOption.WRITE)) {
+      var _ = here.lock();
+      CompletableFuture<Thread> waiter = new CompletableFuture<>();
+      Future<Boolean> waiting =
+          others.submit(() -> {
+            waiter.complete(Thread.currentThread());
+            assertThatThrownBy(there::lock).isInstanceOf(FileLockInterruptionException.class);
+            return Thread.interrupted();
+          });
+      Polling.await(() -> !two.locks().isEmpty());
+      waiter.get().interrupt();
+      assertThat(waiting.get(DEADLINE_SECONDS, TimeUnit.SECONDS)).isTrue();
+      assertThat(there.isOpen()).isFalse();
     }
   }
 
