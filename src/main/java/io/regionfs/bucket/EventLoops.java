@@ -2,8 +2,7 @@ package io.regionfs.bucket;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.netty.channel.IoEventLoop;
-import io.netty.channel.MultiThreadIoEventLoopGroup;
-import io.netty.channel.nio.NioIoHandler;
+import io.netty.channel.nio.NioEventLoopGroup;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.EventExecutor;
 import io.regionfs.threads.DaemonThreads;
@@ -18,7 +17,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * The threads that serve connections. They start as connections are made. At the limit of
  * processes, the running ones take the new connections too. Safe for use by many threads.
  */
-final class EventLoops extends MultiThreadIoEventLoopGroup {
+@SuppressWarnings("deprecation") // the SDK refuses groups of other classes
+final class EventLoops extends NioEventLoopGroup {
   private static final int MOST_THREADS = 32;
   private static final String NAME = "bucket-network";
 
@@ -38,7 +38,7 @@ final class EventLoops extends MultiThreadIoEventLoopGroup {
    * @param starter runs a task in a thread of its own, or rejects it
    */
   EventLoops(int most, Executor starter) {
-    super(most, starter, NioIoHandler.newFactory());
+    super(most, starter);
     for (EventExecutor loop : this) {
       loops.add((IoEventLoop) loop);
     }

@@ -169,6 +169,7 @@ class LauncherTest {
   void javaHomeHasPrecedenceUnlessItIsTooOld() throws Exception {
     String home = "JAVA_HOME=" + top.resolve("other");
     makeJava("other", 26);
+    write("other/lib/modules", "other modules");
     assertThat(launch("mount -f", home))
         .contains("other/bin/java ", C1)
         .doesNotContain(CACHE, "aot*");
