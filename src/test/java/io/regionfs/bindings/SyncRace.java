@@ -79,11 +79,10 @@ final class SyncRace implements AutoCloseable {
 
   /** Returns when all programs race. */
   void start() throws Exception {
-    Path java = Path.of(System.getProperty("java.home"), "bin/java");
     tickets.add(
         start(
             3,
-            new Object[] {java, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"},
+            Shell.java(),
             "-Djava.library.path=" + Shell.TOP.resolve("target/native"),
             "-cp",
             Shell.jar() + ":" + Shell.TOP.resolve("target/test-classes"),

@@ -121,15 +121,6 @@ class LibraryExamplesIT extends CommonCluster {
   }
 
   private static Object[] program(String name, Object... arguments) throws IOException {
-    List<Object> words =
-        new ArrayList<>(
-            List.of(
-                "java",
-                "-XX:TieredStopAtLevel=1",
-                "-cp",
-                Shell.jar(),
-                EXAMPLES.resolve(name + ".java")));
-    words.addAll(List.of(arguments));
-    return words.toArray();
+    return Shell.words(arguments, Shell.java("-cp", Shell.jar(), EXAMPLES.resolve(name + ".java")));
   }
 }

@@ -55,6 +55,17 @@ public final class Shell {
     }
   }
 
+  /** Starts a program that uses the library, with the options that docs/library.md gives. */
+  public static Object[] java(Object... arguments) {
+    return words(
+        arguments,
+        Path.of(System.getProperty("java.home"), "bin/java"),
+        "--enable-native-access=ALL-UNNAMED",
+        "--sun-misc-unsafe-memory-access=allow",
+        "-XX:+UseSerialGC",
+        "-XX:TieredStopAtLevel=1");
+  }
+
   /** Has the default secret of the commands, instead of the home or /etc of who runs the tests. */
   private static Path config() throws IOException {
     return Files.createDirectories(TOP.resolve("target/test-config"));
