@@ -49,7 +49,7 @@ public record SecretDecision(DefaultSecret defaults, Duration patience) {
     if (options.secret().isUnsaid()
         && options.ownsCluster()
         && NodeState.hasCluster(state)
-        && !(new SecretNote(state).exists() && defaults.find().isPresent())
+        && !hasUsedDefault(state)
         && EmbeddedMetadata.isAlone(state)) {
       return options.with(SecretChoice.of(defaults.findOrMake()));
     }
@@ -62,11 +62,17 @@ public record SecretDecision(DefaultSecret defaults, Duration patience) {
       return options;
     }
     boolean encrypts = options.fabric().encrypts();
-    if (NodeState.hasCluster(options.stateDirectory())) {
+    // A supervisor has to start even if the node's identity is damaged.
+    if (hasUsedDefault(options.stateDirectory())
+        || NodeState.hasCluster(options.stateDirectory())) {
       return options.with(asBefore(options.stateDirectory(), encrypts));
     }
     return options.with(
         options.ownsCluster() ? SecretChoice.of(defaults.findOrMake()) : toJoin(encrypts));
+  }
+
+  private boolean hasUsedDefault(Path state) {
+    return new SecretNote(state).exists() && defaults.find().isPresent();
   }
 
   SecretChoice ofReplica(MetaOptions options, ReplicaIdentity identity)
