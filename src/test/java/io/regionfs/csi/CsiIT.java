@@ -224,7 +224,7 @@ class CsiIT extends SharedCluster {
     cluster.end(gamma);
     sh("rm -r state-gamma").succeeded();
     awaitPassed(() -> cluster.join(gamma, mnt));
-    assertThat(cluster.regionfs("host", "forget", "gamma", mnt).err()).contains("remove the files");
+    assertThat(cluster.regionfs("host", "forget", "gamma", mnt).err()).contains("Remove the files");
     Files.delete(mnt.resolve("of-the-first"));
     awaitPassed(() -> cluster.regionfs("host", "forget", "gamma", mnt).succeeded());
     assertThat(cluster.regionfs("host", "forget", "gamma", mnt).err()).contains("it is up");
