@@ -191,6 +191,7 @@ final class Counters {
   /** A change may be in doubt without another cause only if a home that it leaves has failed. */
   private Watched watch(NodeHost.Node node) {
     long begin = scheduler.now();
+    boolean wasCopied = isCopiedForMove();
     Watched plain =
         inner -> {
           try {
@@ -204,12 +205,20 @@ final class Counters {
               throw new Cause.Explained(unknown, Cause.PRIMARY_AWAY);
             }
             boolean restarted = cluster.nodes.stream().anyMatch(host -> host.restartedAt() > begin);
-            throw restarted && (moving > 0 || movedAt > begin)
+            throw restarted && (wasCopied || moving > 0 || movedAt > begin)
                 ? new Cause.Explained(unknown, Cause.APPEND_IN_DOUBT)
                 : unknown;
           }
         };
     return calls.watch(Watched.class, plain, node, List.of(file));
+  }
+
+  /** A home goes on with that for a while after the move's target or its caller has died. */
+  private boolean isCopiedForMove() {
+    return cluster.nodes.stream()
+        .filter(NodeHost::isUp)
+        .map(host -> host.lent().findOrNull(file))
+        .anyMatch(region -> region != null && region.changes().order() != null);
   }
 
   private boolean isFormerPrimaryAway() {
