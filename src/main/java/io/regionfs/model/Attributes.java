@@ -1,8 +1,6 @@
 package io.regionfs.model;
 
 import java.time.Instant;
-import java.util.Collections;
-import java.util.List;
 
 /**
  * What stat(2) shows of an inode, and where its bytes are.
@@ -117,7 +115,7 @@ public record Attributes(
   public Instant shownCtime() {
     return switch (identity.shownCtime()) {
       case OWN -> ctime();
-      case OF_ORIGIN -> Collections.max(List.of(btime(), mtimeUpToCtime()));
+      case OF_ORIGIN -> mtime().isAfter(btime()) && !mtime().isAfter(ctime()) ? mtime() : btime();
       case MTIME -> mtimeUpToCtime();
     };
   }

@@ -117,6 +117,16 @@ class CacheCommandsTest {
 
   /** At the origin it was modified at second 10, and changed at second 20. */
   private void putDated(String name, FileType type, long identity, long replaces) {
+    putDated(name, type, identity, replaces, Instant.ofEpochSecond(10), 20);
+  }
+
+  private void putDated(
+      String name,
+      FileType type,
+      long identity,
+      long replaces,
+      Instant modified,
+      long changedSecond) {
     CacheEntry.Builder entry =
         CacheEntry.newBuilder()
             .setName(Tree.bytes(name))
@@ -124,13 +134,38 @@ class CacheCommandsTest {
             .setMode(0755)
             .setIdentity(identity)
             .setReplaces(replaces)
-            .setMtime(Messages.time(Instant.ofEpochSecond(10)))
-            .setCtime(Messages.time(Instant.ofEpochSecond(20)));
+            .setMtime(Messages.time(modified))
+            .setCtime(Messages.time(Instant.ofEpochSecond(changedSecond)));
     change(ChangeCache.newBuilder().addEntries(entry));
   }
 
   private Instant shownCtime(String name) {
     return Messages.attributes(find(tree.namespace, name)).shownCtime();
+  }
+
+  @Test
+  void rewrittenFilesAndThoseFromTheFutureKeepTheOriginsOrder() {
+    tree.revision = Revision.LATEST;
+    tree.later(Duration.ofMinutes(1));
+    begin();
+    Instant future = Instant.ofEpochSecond(0, tree.now()).plus(Duration.ofDays(1));
+    putDated("file", FileType.FILE_TYPE_FILE, 1, 0);
+    putDated("object", FileType.FILE_TYPE_FILE, 0, 0);
+    putDated("early", FileType.FILE_TYPE_DIRECTORY, 0, 0, future, 20);
+    for (String name : List.of("file", "object")) {
+      long inode = find(tree.namespace, name).getInode();
+      putDated(
+          name,
+          FileType.FILE_TYPE_FILE,
+          name.equals("file") ? 1 : 0,
+          inode,
+          Instant.ofEpochSecond(25),
+          30);
+    }
+
+    assertThat(Stream.of("file", "object", "early").map(this::shownCtime))
+        .extracting(Instant::getEpochSecond)
+        .containsExactly(30L, 25L, 20L);
   }
 
   @Test

@@ -264,9 +264,18 @@ public final class CacheCommands {
         && replaced.type() == FileType.FILE_TYPE_FILE) {
       long first = CachedInodes.placeOf(replaced).getFirstVersion();
       place.setFirstVersion(first != 0 ? first : replaced.id);
-      place.clearShowsOriginTime(); // the origin's times may be those of the replaced file
+      if (!hasLaterTime(wanted, replaced)) {
+        place.clearShowsOriginTime(); // nothing else would tell programs of the change
+      }
     }
     return place.build();
+  }
+
+  /** Compares the times that {@link io.regionfs.model.Attributes#shownCtime} takes. */
+  private static boolean hasLaterTime(CacheEntry wanted, Inode replaced) {
+    return wanted.getIdentity() == 0
+        ? Messages.nanos(wanted.getMtime()) > replaced.mtime()
+        : Messages.nanos(wanted.getCtime()) > replaced.btime();
   }
 
   /** What a program has set stays: the rights for good, the time until the origin's changes. */
