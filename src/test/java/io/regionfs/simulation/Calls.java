@@ -29,6 +29,9 @@ final class Calls {
   /** So long a call hopes for a listed backup, which may be gone too. */
   private static final long FAIL_OVER_NANOS = Duration.ofSeconds(30).toNanos();
 
+  /** So long after a write-back has found no room, the next ones of its file do not look again. */
+  private static final long NO_ROOM_NANOS = Duration.ofMillis(500).toNanos();
+
   private static final long LEASE_NANOS = MetadataOptions.DEFAULT_LEASE.toNanos();
   private static final long TICK_NANOS = Duration.ofMillis(250).toNanos();
 
@@ -45,6 +48,11 @@ final class Calls {
 
   /** When a kernel has last read or written a page of each file. */
   private final Map<InodeId, Long> pagedAt = new HashMap<>();
+
+  private record FileAt(NodeHost.Node node, Set<InodeId> inodes) {}
+
+  /** When a write-back of each has last failed while there was no room. */
+  private final Map<FileAt, Long> foundNoRoomAt = new HashMap<>();
 
   Calls(SimulatedCluster cluster, Faults faults) {
     this.cluster = cluster;
@@ -142,6 +150,9 @@ final class Calls {
     if (call.reportsWriteBacks()) {
       call.inodes.forEach(inode -> inheritCauses(call, inode));
     }
+    if (call.writesBack() && failure.errno() == Errno.ENOSPC) {
+      noteRecentLackOfRoom(call);
+    }
     for (Cause cause : call.causes) {
       // Nobody sees the error of a killed program.
       if (cause.errno == failure.errno() || (cause == Cause.KILLED && failure.isOutcomeUnknown())) {
@@ -150,6 +161,16 @@ final class Calls {
     }
     scheduler.story.fail(new AssertionError(describe(call, "fails without a cause"), failure));
     return failure;
+  }
+
+  private void noteRecentLackOfRoom(Call writeBack) {
+    FileAt file = new FileAt(writeBack.node, Set.copyOf(writeBack.inodes));
+    Long last = foundNoRoomAt.get(file);
+    if (writeBack.causes.contains(Cause.HOST_FULL)) {
+      foundNoRoomAt.put(file, scheduler.now());
+    } else if (last != null && writeBack.begin - last < NO_ROOM_NANOS) {
+      writeBack.causes.add(Cause.HOST_FULL);
+    }
   }
 
   /** A write-back sets the mark before it returns. */
