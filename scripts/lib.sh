@@ -16,6 +16,10 @@ export LC_ALL=C.UTF-8
 # A build is over before the optimising compiler would pay.
 export MAVEN_OPTS=${MAVEN_OPTS:--XX:TieredStopAtLevel=1 -XX:+UseSerialGC}
 
+# Without these options Java warns of native calls and of raw memory.
+# shellcheck disable=SC2034
+native_access=(--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow)
+
 # Says what is being done, on stderr, so that a command's own output stays clean.
 say() { printf '== %s\n' "$*" >&2; }
 
