@@ -95,7 +95,7 @@ public final class Agents implements AutoCloseable {
    * holds.
    */
   public void watchHosts(ClusterPlan plan, BooleanSupplier wanted) {
-    new HostWatch(links, launcher, reporter, plan.replicaHosts(), wanted).start();
+    new HostWatch(links, launcher, reporter, plan, wanted).start();
   }
 
   /**

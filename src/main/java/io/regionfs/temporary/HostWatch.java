@@ -1,6 +1,7 @@
 package io.regionfs.temporary;
 
 import io.regionfs.temporary.agent.AgentCall;
+import io.regionfs.temporary.agent.ClusterPlan;
 import io.regionfs.threads.DaemonThreads;
 import java.time.Duration;
 import java.util.HashMap;
@@ -22,7 +23,7 @@ final class HostWatch {
   private final Map<String, AgentLink> links;
   private final Launcher launcher;
   private final Reporter reporter;
-  private final List<String> replicaHosts;
+  private final ClusterPlan plan;
   private final BooleanSupplier wanted;
 
   /**
@@ -32,12 +33,12 @@ final class HostWatch {
       Map<String, AgentLink> links,
       Launcher launcher,
       Reporter reporter,
-      List<String> replicaHosts,
+      ClusterPlan plan,
       BooleanSupplier wanted) {
     this.links = Map.copyOf(links);
     this.launcher = launcher;
     this.reporter = reporter;
-    this.replicaHosts = List.copyOf(replicaHosts);
+    this.plan = plan;
     this.wanted = wanted;
   }
 
@@ -61,7 +62,7 @@ final class HostWatch {
     Set<String> reported = new HashSet<>();
     try {
       while (!links.values().stream().allMatch(AgentLink::hasEnded)) {
-        boolean hadMajority = !lacksMajority(reported);
+        boolean hadMajority = !plan.lacksMajorityWithout(reported);
         links.forEach((host, link) -> {
           Silence silence = silences.computeIfAbsent(host, key -> new Silence());
           boolean silent = silence.exceeds(SILENCE, link.messages());
@@ -69,7 +70,7 @@ final class HostWatch {
             reporter.say(silent ? warning(host) : host + " answers again");
           }
         });
-        if (hadMajority && lacksMajority(reported)) {
+        if (hadMajority && plan.lacksMajorityWithout(reported)) {
           reporter.say(
               "file calls and the last copies wait for the metadata replicas on "
                   + String.join(", ", replicasAmong(reported)));
@@ -81,12 +82,8 @@ final class HostWatch {
     }
   }
 
-  private boolean lacksMajority(Set<String> silent) {
-    return 2 * replicasAmong(silent).size() >= replicaHosts.size();
-  }
-
   private List<String> replicasAmong(Set<String> hosts) {
-    return replicaHosts.stream().filter(hosts::contains).toList();
+    return plan.replicaHosts().stream().filter(hosts::contains).toList();
   }
 
   private String warning(String host) {

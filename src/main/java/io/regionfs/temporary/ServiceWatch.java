@@ -63,7 +63,7 @@ public final class ServiceWatch implements AutoCloseable {
     try {
       for (int round = 0; !closed.await(PAUSE.toMillis(), TimeUnit.MILLISECONDS); round++) {
         List<String> gone = hosts.stream().filter(this::isGone).toList();
-        if (2 * gone.size() >= hosts.size() && isLeaderless(round) && giveUp()) {
+        if (plan.lacksMajorityWithout(gone) && isLeaderless(round) && giveUp()) {
           onLoss.accept(
               hosts.size() == 1
                   ? "the only metadata replica, on %s, has died".formatted(gone.get(0))

@@ -4,6 +4,7 @@ import io.regionfs.model.UserInput;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -89,6 +90,11 @@ public record ClusterPlan(
 
   public List<String> replicaHosts() {
     return replicas.stream().map(Replica::host).toList();
+  }
+
+  /** Whether the service has no majority of its replicas while these hosts are away. */
+  public boolean lacksMajorityWithout(Collection<String> away) {
+    return 2 * replicaHosts().stream().filter(away::contains).count() >= replicas.size();
   }
 
   public List<String> hosts() {
