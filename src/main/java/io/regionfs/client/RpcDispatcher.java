@@ -117,7 +117,7 @@ public final class RpcDispatcher implements RpcHandler {
   }
 
   /**
-   * Without a ticket it is the leader's, which is about to free the locks of an earlier process.
+   * Without a ticket it is the leader's, which is about to end the rights of an earlier process.
    */
   private void introduce(Request request, RpcResponder responder) {
     RpcHandler regions = home;

@@ -47,6 +47,9 @@ public final class Revision {
   /** What a cache imports shows its change time at the origin. */
   public static final int CACHES_SHOW_ORIGIN_TIMES = 6;
 
+  /** A lapsed write ends only after a fence, and not when its node opens the file again. */
+  public static final int FENCES_LAPSED_WRITES = 6;
+
   public static final int LATEST = 6;
 
   private Revision() {}

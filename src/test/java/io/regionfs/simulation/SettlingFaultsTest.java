@@ -1,13 +1,19 @@
 package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.params.provider.Arguments.arguments;
 
 import io.regionfs.fs.OpenFile;
 import io.regionfs.model.InodeId;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A file gets its final size although its writer or its home is away. */
@@ -120,5 +126,56 @@ class SettlingFaultsTest extends WorstMoments {
     }
     cluster.eventually(() -> assertThat(home.metadata().attributes(file).atHome()).isFalse());
     assertThat(home.metadata().attributes(file).size()).isEqualTo(8);
+  }
+
+  /** Whether a dead process's packets are lost, late or on time depends on the cluster's seed. */
+  @ParameterizedTest
+  @MethodSource("fatesAndSeeds")
+  @SuppressWarnings("MustBeClosedChecker") // the writer never closes
+  void aSettledFileIsNotChangedByTheLastWriteOfAWriterThat(String fate, int seed)
+      throws IOException {
+    cluster.close();
+    cluster = new SimulatedCluster(seed);
+    Program home = new Program(start(1).get(0));
+    NodeHost writer = cluster.add(AMPLE_BYTES);
+    InodeId top = directory(home.node);
+    InodeId file = makeFile(home.node, top);
+    if (fate.equals("has it delegated")) {
+      cluster.pass(Duration.ofSeconds(5));
+      awaitDelegation(writer, top, file);
+    }
+    Program program = new Program(writer.node());
+    OpenFile far = open(writer.node(), file);
+    program.write(far, 0, 8, 1, false);
+    boolean isMountedAgain = !fate.equals("has lost its lease");
+    if (!isMountedAgain) {
+      var _ = cutOffFromService(writer);
+      program.write(far, 0, 8, 1, false);
+    }
+    Runnable mend = cluster.network.cut(writer.name, cluster.nodes.get(0).name);
+    writer.process().execute(() -> program.write(far, 0, 8, 2, false));
+    cluster.pass(Duration.ofMillis(10));
+    writer.kill();
+    if (isMountedAgain) {
+      writer.start();
+      cluster.await(writer::isUp, () -> "the writer does not start");
+    }
+    if (fate.equals("opens it again")) {
+      var _ = writer.metadata().open(file, true);
+      var _ = writer.metadata().close(file, null);
+    }
+    cluster.eventually(() -> assertThat(home.node.metadata().attributes(file).atHome()).isFalse());
+
+    try (OpenFile read = home.node.files().open(file, 0, Program.CALLER)) {
+      assertThat(home.read(read, 0, 8)).containsExactly(1);
+      mend.run();
+      cluster.pass(Duration.ofSeconds(10));
+      assertThat(home.read(read, 0, 8)).containsExactly(1);
+    }
+  }
+
+  static Stream<Arguments> fatesAndSeeds() {
+    return Stream.of("is mounted again", "opens it again", "has it delegated", "has lost its lease")
+        .flatMap(fate -> IntStream.rangeClosed(1, 4).mapToObj(seed -> arguments(fate, seed)));
   }
 }

@@ -9,7 +9,6 @@ import io.regionfs.model.Errno;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.ProcessSite;
 import io.regionfs.proto.Reply;
-import io.regionfs.proto.Sender;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -138,14 +137,12 @@ final class NodeAdmission {
     if (nodes == null || !holder.living || joining.hasResumption() || !hasLocks(holder)) {
       return propose.apply(joining);
     }
-    Sender process =
-        Sender.newBuilder().setNode(holder.node).setIncarnation(joining.getIncarnation()).build();
-    CompletableFuture<Boolean> fenced = CompletableFuture.completedFuture(true);
-    for (int host : othersWithMemory(holder)) {
-      fenced = fenced.thenCombine(nodes.introduce(process, host, PROBE), Boolean::logicalAnd);
-    }
-    return fenced.thenCompose(all ->
-        all ? propose.apply(joining) : refusal(Errno.EBUSY, Nodes.stillMember(holder.identity)));
+    return nodes
+        .fenceAllBut(holder.node, joining.getIncarnation(), othersWithMemory(holder), PROBE)
+        .thenCompose(all ->
+            all
+                ? propose.apply(joining)
+                : refusal(Errno.EBUSY, Nodes.stillMember(holder.identity)));
   }
 
   private boolean hasLocks(Holder holder) {

@@ -72,6 +72,7 @@ public final class NodeMembership {
   private final SoleNode sole;
   private final NodeAdmission admission;
   private final FailedStarts failedStarts;
+  private final LapseFence lapses;
 
   /** Runs after a node has joined or left. */
   private final Runnable changed;
@@ -87,6 +88,7 @@ public final class NodeMembership {
       Runnable changed) {
     this.admission = new NodeAdmission(term.names(), leases, caches.length(), nodes);
     this.failedStarts = new FailedStarts(term, proposals, journals, caches.length(), changed);
+    this.lapses = new LapseFence(term.names(), proposals, nodes);
     this.changed = changed;
     this.caches = caches;
 
@@ -205,15 +207,14 @@ public final class NodeMembership {
     return FixedReplies.DONE;
   }
 
-  /** If the command fails, the next renewal repeats it. */
+  /** If the fence or the command fails, the next renewal repeats it. */
   private void endLapsedWrites(Renew renew) {
     int node = renew.getNode();
     Nodes.Member member = names.nodes().hasLapsedWrites(node) ? names.nodes().find(node) : null;
     if (member != null
         && member.isLiving()
         && member.identity().getLostLeases() == renew.getReopenedAfter()) {
-      proposals.proposeUnanswered(
-          Operation.newBuilder().setEndLapsedWrites(member.endOfLapsedWrites()).build());
+      var _ = lapses.fenceAndEnd(member.endOfLapsedWrites());
     }
   }
 

@@ -11,6 +11,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.proto.Attributes;
+import io.regionfs.proto.EndLapsedWrites;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Ping;
@@ -59,6 +60,7 @@ public final class OrphanReconciler implements Passes.Work {
   private final Term term;
   private final Proposals proposals;
   private final NodeCalls nodes;
+  private final LapseFence lapses;
   private final LongPredicate opening;
   private final Passes passes;
 
@@ -89,6 +91,7 @@ public final class OrphanReconciler implements Passes.Work {
     this.term = term;
     this.proposals = proposals;
     this.nodes = nodes;
+    this.lapses = new LapseFence(term.names(), proposals, nodes);
     this.opening = opening;
     this.passes = new Passes(term, this);
   }
@@ -175,17 +178,16 @@ public final class OrphanReconciler implements Passes.Work {
 
   /** The pass does not wait for the answer: the command brings another one. */
   private void probe(Nodes.Member writer) {
-    Operation end = Operation.newBuilder().setEndLapsedWrites(writer.endOfLapsedWrites()).build();
+    EndLapsedWrites end = writer.endOfLapsedWrites();
     var _ =
         nodes
             .nobodyListens(writer.identity(), ATTEMPT)
+            .thenCompose(
+                dead -> dead ? lapses.fenceAndEnd(end) : CompletableFuture.completedFuture(false))
             .thenAccept(ended -> {
-              if (ended) {
-                proposals.proposeUnanswered(end);
-                if (writer.identity().getProgram()) {
-                  proposals.proposeUnanswered(
-                      Operation.newBuilder().setForgetNode(writer.id()).build());
-                }
+              if (ended && writer.identity().getProgram()) {
+                proposals.proposeUnanswered(
+                    Operation.newBuilder().setForgetNode(writer.id()).build());
               }
             });
   }

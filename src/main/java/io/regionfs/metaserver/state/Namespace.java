@@ -65,6 +65,7 @@ import io.regionfs.proto.Resumption;
 import io.regionfs.proto.SnapshotHeader;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -233,7 +234,7 @@ public final class Namespace {
       case REMOVE -> names.remove(operation.getRemove(), now);
       case RENAME -> renames.rename(operation.getRename(), now);
       case SET_ATTRIBUTES -> inodeCommands.setAttributes(operation.getSetAttributes(), now);
-      case OPEN -> sessions.open(operation.getOpen());
+      case OPEN -> sessions.open(operation.getOpen(), now);
       case OPEN_FILES -> sessions.open(operation.getOpenFiles());
       case CLOSE -> sessions.close(operation.getClose(), now);
       case CLOSE_FILES -> sessions.close(operation.getCloseFiles(), now);
@@ -468,6 +469,18 @@ public final class Namespace {
       }
     }
     return found;
+  }
+
+  /** The living hosts that a lapsed write of the node may still reach, apart from its own. */
+  public List<Integer> hostsOfLapsedWrites(int node) {
+    return nodes.lapsedWrites().filesOf(node).stream()
+        .map(inodes::find)
+        .filter(Objects::nonNull)
+        .flatMap(file -> file.layout().hosts().stream())
+        .map(NodeId::value)
+        .distinct()
+        .filter(host -> host != node && nodes.isLiving(host))
+        .toList();
   }
 
   /** A file and its home. */

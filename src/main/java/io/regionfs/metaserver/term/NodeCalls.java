@@ -8,9 +8,9 @@ import io.regionfs.proto.AddNode;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
-import io.regionfs.proto.Sender;
 import io.regionfs.rpc.RpcException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
@@ -50,16 +50,24 @@ public final class NodeCalls {
   }
 
   /**
-   * Has a host close the connections of a process's predecessors. Any answer will do: an older
-   * release cannot do more, and another process has no old peers.
+   * Has hosts close the connections of a node's processes, except those of one. Any answer will do:
+   * an older release cannot do more, and another process has no old peers.
    *
-   * @return false if the host may still have some
+   * @param incarnation of the process that is spared; 0: none is
+   * @return false if a host may still have such a connection
    */
-  public CompletableFuture<Boolean> introduce(Sender process, int host, Duration deadline) {
-    Request.Builder request =
-        Request.newBuilder().setSender(process).setIntroduction(Ping.getDefaultInstance());
-    return send(host, request, deadline)
-        .thenApply(sent -> sent.reply.isPresent() || sent.nobodyListens);
+  public CompletableFuture<Boolean> fenceAllBut(
+      int node, long incarnation, List<Integer> hosts, Duration deadline) {
+    Request.Builder request = Request.newBuilder().setIntroduction(Ping.getDefaultInstance());
+    request.getSenderBuilder().setNode(node).setIncarnation(incarnation);
+    CompletableFuture<Boolean> fenced = CompletableFuture.completedFuture(true);
+    for (int host : hosts) {
+      fenced =
+          fenced.thenCombine(
+              send(host, request, deadline),
+              (all, sent) -> all && (sent.reply.isPresent() || sent.nobodyListens));
+    }
+    return fenced;
   }
 
   /** Whether a node's host says that no process serves the node's port. */

@@ -12,6 +12,8 @@ import java.io.IOException;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class LapsedWritesTest {
   private static final int WRITER = 1;
@@ -65,6 +67,16 @@ class LapsedWritesTest {
     tree.run(end());
     tree.closeWrite(file, OTHER, Tree.values(file, 5, 1));
     assertThat(tree.namespace.isSettled(file)).isFalse();
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {Revision.FENCES_LAPSED_WRITES - 1, Revision.FENCES_LAPSED_WRITES})
+  void aNewOpenEndsThemOnlyInOldLogs(int revision) {
+    tree.revision = revision;
+    joinAfter(1);
+    tree.open(file, WRITER, true);
+    tree.closeWrite(file, WRITER, Tree.values(file, 5, 1));
+    assertThat(trySettle()).isEqualTo(revision < Revision.FENCES_LAPSED_WRITES);
   }
 
   @Test

@@ -1,6 +1,7 @@
 package io.regionfs.metaserver.state.commands;
 
 import io.regionfs.meta.Messages;
+import io.regionfs.meta.Revision;
 import io.regionfs.metaserver.state.records.Inode;
 import io.regionfs.metaserver.state.records.Inodes;
 import io.regionfs.metaserver.state.records.Nodes;
@@ -68,7 +69,7 @@ public final class Sessions {
     }
   }
 
-  public Reply open(Open open) {
+  public Reply open(Open open, Stamp now) {
     checkMember(open.getNode());
     Inode inode = inodes.get(open.getInode());
     exports.checkLives(inode.id);
@@ -77,6 +78,9 @@ public final class Sessions {
     }
     if (open.getWrite()) {
       seals.beforeWriting(inode);
+      if (now.revision() < Revision.FENCES_LAPSED_WRITES) {
+        nodes.lapsedWrites().end(open.getNode(), inode.id);
+      }
     }
     Reply reply = FixedReplies.attributes(inode);
     begin(inode, open.getNode(), open.getWrite());
@@ -157,11 +161,8 @@ public final class Sessions {
       inode.opens = new Opens();
     }
     inode.opens.open(node, write);
-    if (write) {
-      nodes.lapsedWrites().end(node, inode.id);
-      if (nodes.lapsedWrites().hasFile(inode.id)) {
-        inode.opens.share();
-      }
+    if (write && nodes.lapsedWrites().hasFile(inode.id)) {
+      inode.opens.share();
     }
     inode.setAtHome(inode.isAtHome() || write);
     nodes.opened(node, inode.id);

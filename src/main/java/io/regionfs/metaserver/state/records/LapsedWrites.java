@@ -7,15 +7,15 @@ import java.util.TreeSet;
 
 /**
  * The write sessions that have ended without a close. Their node may go on writing, because it
- * cannot tell a lost lease from a service without a majority. So these files are not settled, and
- * thereby neither leased nor sealed.
+ * cannot tell a lost lease from a service without a majority, and the last write of a dead process
+ * may still be on its way. So these files are not settled, and thereby neither leased nor sealed.
  *
  * <pre>
  * from     to       when
  * session  lapsed   the node's lease ends, or it joins again
- * lapsed   session  the node opens the file for writing
- * lapsed   none     the node has opened all its files again, has left, or is forgotten;
- *                   or its host says that its process has ended
+ * lapsed   none     the node has opened all its files again, or its host says that its process has
+ *                   ended; and then the files' hosts have fenced its dead processes
+ * lapsed   none     the node has left, or is forgotten
  * </pre>
  */
 public final class LapsedWrites {
@@ -46,7 +46,7 @@ public final class LapsedWrites {
   }
 
   /** In ascending order. */
-  List<Long> filesOf(int node) {
+  public List<Long> filesOf(int node) {
     TreeSet<Long> files = byNode.get(node);
     return files == null ? List.of() : List.copyOf(files);
   }
