@@ -132,7 +132,7 @@ final class Checkpoint {
       return false;
     }
     return differsOnlyInDigits(name)
-        || (liesInItsDirectory(name) && isDirectoryOneOfASeries())
+        || (liesInItsDirectory(name) && (directoryHasSibling || mayBeOfAFirstCheckpoint(name)))
         || newestFirst.stream().anyMatch(file -> isKnownPart(file) && isIn(file.name, name))
         || quiet.markers().matches(name);
   }
@@ -143,8 +143,11 @@ final class Checkpoint {
         && (baseline.isNew(name) || !baseline.isNew(parent(last.name)));
   }
 
-  private boolean isDirectoryOneOfASeries() {
-    return directoryHasSibling || directory.filter(baseline::isNew).isPresent();
+  /** A new numbered directory may as well be that of the whole run, with its logs. */
+  private boolean mayBeOfAFirstCheckpoint(String name) {
+    List<Seen> below = Lists.only(activity.files(), file -> isIn(file.name, name));
+    boolean hasOnlyLogs = !below.isEmpty() && below.stream().allMatch(file -> file.isLog);
+    return directory.filter(baseline::isNew).isPresent() && !hasOnlyLogs;
   }
 
   /** A stored file counts only if the job overwrites its checkpoint in place. */

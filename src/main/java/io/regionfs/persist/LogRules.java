@@ -11,6 +11,7 @@ import io.regionfs.persist.Activity.Seen;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.stream.Stream;
 
 /** Tells logs, databases and buffers, which never come to rest, from the files of a slow save. */
 final class LogRules {
@@ -52,6 +53,9 @@ final class LogRules {
   }
 
   private boolean behavesLikeLog(Seen file) {
+    if (staysOpenBesideAMarkedDirectory(file)) {
+      return true;
+    }
     if (!quiet.isPause(file.began, file.active)) {
       return false;
     }
@@ -86,6 +90,7 @@ final class LogRules {
     boolean hasBegunLater = quiet.isPause(file.began, finishedFile.began);
     if (!hasBegunLater) {
       return wasBeingWrittenInTheGenerationBefore(file)
+          && quiet.isPause(finishedFile.changed, file.active) // a growing log is closed at times
           && !file.wasTruncated
           && !baseline.isNew(directory);
     }
@@ -96,14 +101,25 @@ final class LogRules {
   /** A mapped buffer does, however soon the save follows its start. A slow shard grows. */
   private boolean keepsItsSizeBesideASave(Seen file) {
     return quiet.isPause(file.sized, file.active)
-        && !file.wasTruncated
-        && !liesInANewNumberedDirectory(file)
-        && endsOfSaves.stream().anyMatch(end -> outlasts(file, end.changed));
+        && Stream.concat(
+                endsOfSaves.stream(),
+                finished.stream().filter(later -> quiet.isPause(file.sized, later.began)))
+            .anyMatch(end -> outlasts(file, file.sized, end.changed));
   }
 
-  private boolean outlasts(Seen file, Instant endOfSave) {
-    return !file.sized.isAfter(endOfSave)
+  /** A marker inside a checkpoint's directory is written last, so no quiet time has to pass. */
+  private boolean staysOpenBesideAMarkedDirectory(Seen file) {
+    return file.isOpen
+        && endsOfSaves.stream()
+            .filter(end -> end.isMarker && liesInANewNumberedDirectory(end))
+            .anyMatch(marker -> outlasts(file, file.began, marker.changed));
+  }
+
+  private boolean outlasts(Seen file, Instant since, Instant endOfSave) {
+    return !since.isAfter(endOfSave)
         && !file.hasEndedBy(endOfSave)
+        && !file.wasTruncated
+        && !liesInANewNumberedDirectory(file)
         && finished.stream()
             .noneMatch(
                 shard -> shard.hasEndedBy(endOfSave) && partAtNumbers(file.name, shard.name));

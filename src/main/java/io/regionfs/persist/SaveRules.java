@@ -168,7 +168,8 @@ final class SaveRules {
   }
 
   /**
-   * A state that lacks a part of the newest checkpoint, or of the newest marked one, is refused.
+   * A state is refused if it lacks a part of the newest checkpoint, of the newest marked one, or of
+   * the newest one that has taken the place of a removed one.
    */
   Optional<String> missingPartOfTheNewestCheckpoint() {
     if (look.missing.isEmpty() && changes.activity.blocked.isEmpty()) {
@@ -176,17 +177,17 @@ final class SaveRules {
     }
     List<Seen> saved = only(changes.counted, file -> file.isLarge || !file.isOpen);
     List<Seen> marked = only(saved, file -> !file.changed.isAfter(changes.lastMarked()));
-    return Stream.of(saved, marked)
+    List<Seen> successors = only(saved, file -> succeedsARemovedCheckpoint(file.name));
+    return Stream.of(saved, marked, successors)
         .filter(files -> !files.isEmpty())
         .flatMap(files -> new Checkpoint(files, changes).unreadableParts(look.missing))
         .findFirst()
-        .or(this::blockedSuccessorOfARemovedCheckpoint);
+        .or(() ->
+            changes.activity.blocked.stream().filter(this::succeedsARemovedCheckpoint).findFirst());
   }
 
-  private Optional<String> blockedSuccessorOfARemovedCheckpoint() {
-    return changes.activity.blocked.stream()
-        .filter(changes.baseline::isNew)
-        .filter(name -> changes.replaced.stream().anyMatch(old -> partAtNumbers(name, old.name())))
-        .findFirst();
+  private boolean succeedsARemovedCheckpoint(String name) {
+    return changes.baseline.isNew(name)
+        && changes.replaced.stream().anyMatch(old -> partAtNumbers(name, old.name()));
   }
 }

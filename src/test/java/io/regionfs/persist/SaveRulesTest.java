@@ -54,8 +54,15 @@ class SaveRulesTest {
           m | pass buf+ 1 a m. 9 buf KILLED                       | a buf m
           m | pass b0+ b1+ 1 1/a 1/m. 9 KILLED                    | 1/a 1/m b0 b1
           ''| pass buf+ 1 1/a 9 KILLED                            | 1/a buf
+          ''| pass buf+ 9 a 9 KILLED                              | a buf
           m | pass buf+ 1 1/a 1/m. 9 2/a+ 9 KILLED                | 1/a 1/m buf
           m | pass buf+ 1 1/a 1/m. 9 ~9 buf KILLED                | 1/a 1/m buf
+          # A log or buffer beside a marked checkpoint, in a job's first seconds
+          m | pass buf+ 1 1/a 1/m. 1 KILLED                       | 1/a 1/m buf
+          m | pass log+ 1 1/a 1/m. 1 log+ 1 KILLED                | 1/a 1/m log
+          m | pass log+ 1 1/a 1/m. 1 2/a+ 1 KILLED                | 1/a 1/m log
+          m | 1/a 1/m. WARNED restart log+ 1 2/a 2/m. 1 KILLED    | 1/a 1/m 2/a 2/m log
+          m | a m. pass b+ 1 c m. 1 KILLED                        | a m
           # A shard that hangs is no buffer
           m | a m. pass b+ c 9 KILLED                             | a m
           m | a m. pass 9 b-1+ b-0 m. 9 KILLED                    | a m
@@ -80,6 +87,8 @@ class SaveRulesTest {
           m | 1/a 1/m. 2/a+ KILLED restart 3/a 3/m. 4/a+ b+ KILLED | 1/a 1/m 3/a 3/m b
           # Directories of a dead host
           ''| 1/a logs/r1/x. 9 pass 2/a ?logs/r1 9 pass           | 1/a 2/a logs/r1/x
+          ''| pass run7/logs/db+ 9 run7/a 9 ?run7/logs pass       | run7/a
+          ''| pass 1/loader/x. 1/a ?1/loader 9 pass               | ''
           ''| 1/a 9 pass 2/a ?1 9 pass                            | 1/a 2/a
           ''| 1/a 9 pass 2/a 2/loader/x. ?2/loader 9 pass         | 1/a
           m | 1/a m. pass x. 2/a m. ?2 pass                       | 1/a m
@@ -94,6 +103,8 @@ class SaveRulesTest {
           m | 1/a m. pass pid. 9 2/a m. !pid pass                 | 1/a 2/a m
           m | c/rng. c/a m. pass c/rng. 60 c/a m. x. !c/rng pass  | c/a c/rng m
           m | a m. pass b. c m. !b pass                           | a m
+          ''| c1 9 pass c2 -c1 9 ema !c2 9 pass                   | c1
+          ''| c1 9 pass c2 -c1 9 !c2 c3 9 ema 9 pass              | c3 ema
           ''| a 9 pass b+ c !b 9 pass                             | a
           ''| a 9 pass b+ c !b 1000 pass                          | a
           ''| a 9 pass b+ !b 9 c 9 pass                           | a c
