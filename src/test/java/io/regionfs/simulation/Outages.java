@@ -2,7 +2,6 @@ package io.regionfs.simulation;
 
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.InodeId;
-import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.ReplicaSet;
 import io.regionfs.model.ReplicaSet.Role;
@@ -88,11 +87,11 @@ final class Outages {
 
   /**
    * In a delegated directory, a file's first layout lists its backups while the command is still on
-   * its way to them. The file is replicated only when the creating call returns.
+   * its way to them. The file is replicated only when the creating call returns. The layout's
+   * version does not tell, because a home that restarts raises it before it reaches its backups.
    */
   private boolean isNotMadeYet(InodeId file, NodeId backup) {
-    Layout layout = consensus.layoutOf(file);
-    if (promised.contains(file) || layout.version() != 1 || layout.roleOf(backup) != Role.IN_SYNC) {
+    if (promised.contains(file) || consensus.layoutOf(file).roleOf(backup) != Role.IN_SYNC) {
       return false;
     }
     NodeHost host = cluster.host(backup);
