@@ -169,7 +169,7 @@ final class SaveRules {
 
   /**
    * A state is refused if it lacks a part of the newest checkpoint, of the newest marked one, or of
-   * the newest one that has taken the place of a removed one.
+   * the newest unmarked one that has taken the place of a removed one.
    */
   Optional<String> missingPartOfTheNewestCheckpoint() {
     if (look.missing.isEmpty() && changes.activity.blocked.isEmpty()) {
@@ -177,17 +177,23 @@ final class SaveRules {
     }
     List<Seen> saved = only(changes.counted, file -> file.isLarge || !file.isOpen);
     List<Seen> marked = only(saved, file -> !file.changed.isAfter(changes.lastMarked()));
-    List<Seen> successors = only(saved, file -> succeedsARemovedCheckpoint(file.name));
-    return Stream.of(saved, marked, successors)
+    return Stream.of(saved, marked, unmarkedSuccessorsOfRemovedFiles(saved))
         .filter(files -> !files.isEmpty())
         .flatMap(files -> new Checkpoint(files, changes).unreadableParts(look.missing))
         .findFirst()
         .or(() ->
-            changes.activity.blocked.stream().filter(this::succeedsARemovedCheckpoint).findFirst());
+            changes.activity.blocked.stream()
+                .filter(name -> succeeds(name, changes.replaced))
+                .findFirst());
   }
 
-  private boolean succeedsARemovedCheckpoint(String name) {
+  private List<Seen> unmarkedSuccessorsOfRemovedFiles(List<Seen> saved) {
+    var removed = only(changes.replaced, old -> !changes.activity.seen.containsKey(old.name()));
+    return changes.hasNewMarker() ? List.of() : only(saved, file -> succeeds(file.name, removed));
+  }
+
+  private boolean succeeds(String name, List<Manifest.Entry> stored) {
     return changes.baseline.isNew(name)
-        && changes.replaced.stream().anyMatch(old -> partAtNumbers(name, old.name()));
+        && stored.stream().anyMatch(old -> partAtNumbers(name, old.name()));
   }
 }

@@ -105,6 +105,8 @@ class SaveRulesTest {
           m | a m. pass b. c m. !b pass                           | a m
           ''| c1 9 pass c2 -c1 9 ema !c2 9 pass                   | c1
           ''| c1 9 pass c2 -c1 9 !c2 c3 9 ema 9 pass              | c3 ema
+          ''| d0 9 pass d0 d1 9 !d1 a 9 pass                      | a d0
+          m | e1 a m. pass e2 -e1 9 !e2 a m. pass                 | a m
           ''| a 9 pass b+ c !b 9 pass                             | a
           ''| a 9 pass b+ c !b 1000 pass                          | a
           ''| a 9 pass b+ !b 9 c 9 pass                           | a c
