@@ -2,6 +2,7 @@ package io.regionfs.persist;
 
 import static io.regionfs.persist.Lists.setOf;
 
+import io.regionfs.archive.FileNames;
 import io.regionfs.persist.Activity.Seen;
 import java.time.Instant;
 import java.util.List;
@@ -32,6 +33,14 @@ final class Baseline {
   /** Whether the baseline lacks this name. */
   boolean isNew(String name) {
     return !name.isEmpty() && !names.contains(name);
+  }
+
+  boolean isNewAndNumbered(String directory) {
+    return isNew(directory) && FileNames.isNumbered(directory);
+  }
+
+  boolean isInANewNumberedDirectory(Seen file) {
+    return FileNames.upwards(FileNames.parent(file.name)).anyMatch(this::isNewAndNumbered);
   }
 
   /**

@@ -64,6 +64,10 @@ final class Changes {
     return lastMarker.filter(baseline::isFresh).isPresent();
   }
 
+  boolean hasNewMarkedDirectory() {
+    return lastMarker.filter(baseline::isInANewNumberedDirectory).isPresent();
+  }
+
   /** Whether all that the job has done since is to truncate a file that it had just finished. */
   boolean onlyTruncateAFileOf(Manifest recent) {
     List<Seen> since = only(counted, file -> file.changed.isAfter(recent.header().time()));

@@ -71,7 +71,7 @@ public final class History {
     return saves;
   }
 
-  /** Without the directory that lacks its marker. */
+  /** Without the directory that lacks its marker or a file. */
   Manifest finishedPart(Manifest manifest) {
     var half = manifest.assessment().filter(any -> !stabilityOf(manifest).isWhole());
     return manifest.without(half.map(Manifest.Assessment::unfinished).orElse(Set.of()));

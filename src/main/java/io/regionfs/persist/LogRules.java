@@ -3,10 +3,8 @@ package io.regionfs.persist;
 import static io.regionfs.archive.FileNames.parent;
 import static io.regionfs.archive.FileNames.partAtNumbers;
 import static io.regionfs.archive.FileNames.stem;
-import static io.regionfs.archive.FileNames.upwards;
 import static io.regionfs.persist.Lists.only;
 
-import io.regionfs.archive.FileNames;
 import io.regionfs.persist.Activity.Seen;
 import java.time.Duration;
 import java.time.Instant;
@@ -38,7 +36,7 @@ final class LogRules {
   private boolean isEndOfASave(Seen file) {
     return file.isMarker
         ? baseline.isFresh(file)
-        : isFinishedLargeFile(file) && liesInANewNumberedDirectory(file);
+        : isFinishedLargeFile(file) && baseline.isInANewNumberedDirectory(file);
   }
 
   private boolean isFinishedLargeFile(Seen file) {
@@ -53,9 +51,6 @@ final class LogRules {
   }
 
   private boolean behavesLikeLog(Seen file) {
-    if (staysOpenBesideAMarkedDirectory(file)) {
-      return true;
-    }
     if (!quiet.isPause(file.began, file.active)) {
       return false;
     }
@@ -95,41 +90,25 @@ final class LogRules {
           && !baseline.isNew(directory);
     }
     return !parent(finishedFile.name).equals(directory)
-        || (wasBeingWrittenInTheGenerationBefore(file) && !isNewAndNumbered(directory));
+        || (wasBeingWrittenInTheGenerationBefore(file) && !baseline.isNewAndNumbered(directory));
   }
 
   /** A mapped buffer does, however soon the save follows its start. A slow shard grows. */
   private boolean keepsItsSizeBesideASave(Seen file) {
     return quiet.isPause(file.sized, file.active)
+        && !file.wasTruncated
+        && !baseline.isInANewNumberedDirectory(file)
         && Stream.concat(
                 endsOfSaves.stream(),
                 finished.stream().filter(later -> quiet.isPause(file.sized, later.began)))
-            .anyMatch(end -> outlasts(file, file.sized, end.changed));
+            .anyMatch(end -> outlasts(file, end.changed));
   }
 
-  /** A marker inside a checkpoint's directory is written last, so no quiet time has to pass. */
-  private boolean staysOpenBesideAMarkedDirectory(Seen file) {
-    return file.isOpen
-        && endsOfSaves.stream()
-            .filter(end -> end.isMarker && liesInANewNumberedDirectory(end))
-            .anyMatch(marker -> outlasts(file, file.began, marker.changed));
-  }
-
-  private boolean outlasts(Seen file, Instant since, Instant endOfSave) {
-    return !since.isAfter(endOfSave)
+  private boolean outlasts(Seen file, Instant endOfSave) {
+    return !file.sized.isAfter(endOfSave)
         && !file.hasEndedBy(endOfSave)
-        && !file.wasTruncated
-        && !liesInANewNumberedDirectory(file)
         && finished.stream()
             .noneMatch(
                 shard -> shard.hasEndedBy(endOfSave) && partAtNumbers(file.name, shard.name));
-  }
-
-  private boolean liesInANewNumberedDirectory(Seen file) {
-    return upwards(parent(file.name)).anyMatch(this::isNewAndNumbered);
-  }
-
-  private boolean isNewAndNumbered(String directory) {
-    return baseline.isNew(directory) && FileNames.isNumbered(directory);
   }
 }

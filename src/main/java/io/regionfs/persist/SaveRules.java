@@ -19,6 +19,7 @@ final class SaveRules {
   private final Changes changes;
   private final Look look;
   private final int skips;
+  private final Optional<String> unmarked;
   private final Optional<String> leftOut;
   private final List<Seen> notAtRest;
 
@@ -38,7 +39,8 @@ final class SaveRules {
     this.changes = changes;
     this.look = look;
     this.skips = changes.hasNewMarker() ? 0 : earlierSkips;
-    this.leftOut = directoryThatAMarkerLeavesOut();
+    this.unmarked = directoryThatAMarkerLeavesOut();
+    this.leftOut = unmarked.or(() -> new LossRule(changes).damagedDirectory(look.missing.keySet()));
     this.notAtRest =
         commandHasEndedByItself() ? List.of() : only(changes.counted, file -> !isAtRest(file));
   }
@@ -67,7 +69,15 @@ final class SaveRules {
     }
     return !changes.baseline.isFresh(file)
         || hasLastChangedBeforeTheLastMarker(file)
-        || hasLastChangedAtLeastTheQuietTimeAgo(file);
+        || hasLastChangedAtLeastTheQuietTimeAgo(file)
+        || wouldCostAMarkedDirectory(file);
+  }
+
+  /** No look may have seen that the file is a log or a buffer, and none will follow. */
+  private boolean wouldCostAMarkedDirectory(Seen file) {
+    return !look.jobRuns()
+        && changes.hasNewMarkedDirectory()
+        && !changes.baseline.isInANewNumberedDirectory(file);
   }
 
   /** A lost file stays open, but is active no more. */
@@ -134,7 +144,8 @@ final class SaveRules {
   /** Why this state may have half a checkpoint; empty if nothing says so. */
   String doubt() {
     if (isDirectoryAtRest()) {
-      return leftOut.map(directory -> directory + " lacked the marker").orElse("");
+      String flaw = unmarked.isPresent() ? " lacked the marker" : " had lost a file";
+      return leftOut.map(directory -> directory + flaw).orElse("");
     }
     if (!openFiles().isEmpty()) {
       return openFiles().get(0).name + " was being written";

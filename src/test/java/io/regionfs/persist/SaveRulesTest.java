@@ -62,6 +62,8 @@ class SaveRulesTest {
           m | pass log+ 1 1/a 1/m. 1 log+ 1 KILLED                | 1/a 1/m log
           m | pass log+ 1 1/a 1/m. 1 2/a+ 1 KILLED                | 1/a 1/m log
           m | 1/a 1/m. WARNED restart log+ 1 2/a 2/m. 1 KILLED    | 1/a 1/m 2/a 2/m log
+          m | pass 1/a 1/m. buf KILLED                            | 1/a 1/m buf
+          m | pass 1/a 1/m. 1/ema KILLED                          | ''
           m | a m. pass b+ 1 c m. 1 KILLED                        | a m
           # A shard that hangs is no buffer
           m | a m. pass b+ c 9 KILLED                             | a m
@@ -105,6 +107,10 @@ class SaveRulesTest {
           m | a m. pass b. c m. !b pass                           | a m
           ''| c1 9 pass c2 -c1 9 ema !c2 9 pass                   | c1
           ''| c1 9 pass c2 -c1 9 !c2 c3 9 ema 9 pass              | c3 ema
+          ''| 1/a 9 pass 2/a 2/b 9 eval !2/b 9 SUCCEEDED          | 1/a eval
+          ''| pass 1/a 2/rng. 2/a 9 eval !2/rng 9 pass            | 1/a eval
+          ''| 1/a 9 pass 2/a 2/b 9 eval !2/b 9 pass 3/a 9 pass    | 1/a 2/a 3/a eval
+          ''| pass r0/a r1/a r1/x. 9 r1/b r0/b 9 c !r1/x 9 pass   | c r0/a r0/b r1/a r1/b
           ''| d0 9 pass d0 d1 9 !d1 a 9 pass                      | a d0
           m | e1 a m. pass e2 -e1 9 !e2 a m. pass                 | a m
           ''| a 9 pass b+ c !b 9 pass                             | a

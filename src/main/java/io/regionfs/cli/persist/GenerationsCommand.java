@@ -136,7 +136,8 @@ public final class GenerationsCommand implements Callable<Integer> {
         new StringBuilder("With the default --persist-fallback, the next 'run' loads generation ");
     line.append(loaded);
     for (String directory : chosen.leftOut()) {
-      line.append(" without the directory '%s', which lacks the marker".formatted(directory));
+      line.append(
+          " without the directory '%s', which lacks the marker or a file".formatted(directory));
     }
     if (loaded != newest.manifest().generation()) {
       line.append(
