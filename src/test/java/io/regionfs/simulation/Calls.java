@@ -59,6 +59,13 @@ final class Calls {
     this.scheduler = cluster.scheduler;
     this.faults = faults;
     cluster.consensus.afterEachCommit(this::noteCauses);
+    var _ =
+        cluster.network.intercept((sent, responder, next) -> {
+          if (sent.request().getHome().hasAppend() && sent.request().getHome().getCopy() == 0) {
+            open.forEach(call -> call.onAppendSent(sent));
+          }
+          next.handle(sent.request(), responder);
+        });
     tick();
   }
 

@@ -22,7 +22,7 @@ enum Cause {
    * during the call and so cannot fail over, or it alone knows whether it has changed a word.
    */
   PRIMARY_AWAY(Errno.EIO),
-  /** During one append, the file has got another home, and one of its homes another process. */
+  /** An append has met two homes of its file, and one of these has got another process since. */
   APPEND_IN_DOUBT(Errno.EIO),
   /**
    * A host of the file has no room for the write, and no host to which it may move or spill has.
