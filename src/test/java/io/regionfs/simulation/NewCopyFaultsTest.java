@@ -8,6 +8,8 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A home loses its lease while it fills a copy, and gets it back. */
 class NewCopyFaultsTest extends WorstMoments {
@@ -83,6 +85,30 @@ class NewCopyFaultsTest extends WorstMoments {
 
     assertThat(cluster.join(move)).isTrue();
     assertThat(cluster.consensus.layoutOf(file).home()).isEqualTo(backup.id());
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 3, 15})
+  void aCopyThatIsWipedJustBeforeItIsListedIsMadeAgain(int secondsUntilListed) {
+    Runnable list = cluster.network.hold(call -> changesLayout(call, home) && listsACopy(call));
+    home.process().execute(() -> Programs.setAttribute(home.node(), file, "replicas", "2"));
+    cluster.eventually(() -> assertThat(backup.lent().hasBytesOf(file)).isTrue());
+    cluster.pass(Duration.ofSeconds(1));
+    backup.kill();
+    backup.loseMemory();
+    cluster.startAgain(backup);
+    cluster.pass(Duration.ofSeconds(secondsUntilListed));
+
+    list.run();
+
+    cluster.eventually(() -> assertThat(backup.lent().hasBytesOf(file)).isTrue());
+    cluster.pass(Duration.ofSeconds(1));
+    assertThatFileSurvivesItsHome();
+  }
+
+  private static boolean listsACopy(Network.Call call) {
+    return call.request().getOperation().getChangeLayout().getLayout().getPartsList().stream()
+        .anyMatch(part -> part.getInSyncCount() > 0);
   }
 
   /** Returns when the fail-over has begun. The result lets the home join again. */

@@ -30,6 +30,9 @@ final class Outages {
   /** Copies that the service still lists, although their host has lost power. */
   private final Set<Copy> wiped = new HashSet<>();
 
+  /** Copies that were wiped before they were listed. That command may still be on its way. */
+  private final Set<Copy> wipedEarly = new HashSet<>();
+
   private final Set<InodeId> lost = new HashSet<>();
 
   /** The files whose backups are promised. */
@@ -48,6 +51,11 @@ final class Outages {
 
   void onPowerLoss(NodeHost host) {
     blank.add(host);
+    for (InodeId file : consensus.view().files()) {
+      if (has(host, file)) {
+        wipedEarly.add(new Copy(file, host.id()));
+      }
+    }
     update();
   }
 
@@ -73,12 +81,28 @@ final class Outages {
     for (NodeHost host : blank) {
       consensus.view().files().forEach(file -> wiped.add(new Copy(file, host.id())));
     }
-    wiped.removeIf(copy -> copiesOf(copy.file).noneMatch(part -> part.contains(copy.host)));
+    wipedEarly.removeIf(this::isMadeAgain);
+    wipedEarly.stream().filter(this::isListed).forEach(wiped::add);
+    wipedEarly.removeIf(this::isListed);
+    wiped.removeIf(copy -> !isListed(copy));
     for (Copy copy : wiped) {
       if (hasPartOnlyAt(copy.file, host -> isMissing(copy.file, host))) {
         lost.add(copy.file);
       }
     }
+  }
+
+  private boolean isListed(Copy copy) {
+    return copiesOf(copy.file).anyMatch(part -> part.contains(copy.host));
+  }
+
+  private boolean isMadeAgain(Copy copy) {
+    NodeHost host = cluster.host(copy.host);
+    return host.isUp() && has(host, copy.file);
+  }
+
+  private static boolean has(NodeHost host, InodeId file) {
+    return host.lent().heldCopies().has(file) || host.lent().findOrNull(file) != null;
   }
 
   private boolean isMissing(InodeId file, NodeId host) {
@@ -95,9 +119,7 @@ final class Outages {
       return false;
     }
     NodeHost host = cluster.host(backup);
-    return host.isUp()
-        && !host.lent().heldCopies().has(file)
-        && host.lent().findOrNull(file) == null;
+    return host.isUp() && !has(host, file);
   }
 
   private Stream<List<NodeId>> copiesOf(InodeId file) {
