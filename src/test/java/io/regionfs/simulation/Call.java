@@ -130,9 +130,6 @@ final class Call {
     }
   }
 
-  /**
-   * Hosts compare the ages of the append and of the process. Both allow for drift, and have some.
-   */
   /** A sender that has not heard of a move yet cannot tell that it came before its append. */
   void onAppendSent(Network.Call sent) {
     if (thread.equals(Thread.currentThread())) {
@@ -142,6 +139,9 @@ final class Call {
     }
   }
 
+  /**
+   * Hosts compare the ages of the append and of the process. Both allow for drift, and have some.
+   */
   private boolean hasHomeRestarted() {
     long now = cluster.scheduler.now();
     long age = ClockDrift.atMost(ClockDrift.atMost(now - begin));
