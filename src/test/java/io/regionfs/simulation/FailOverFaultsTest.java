@@ -369,4 +369,31 @@ class FailOverFaultsTest extends WorstMoments {
 
     cluster.join(asking);
   }
+
+  @Test
+  void theTimeWithoutTheServiceDoesNotCountAgainstAFailOver() {
+    NodeHost.Node first = start(2).get(0);
+    NodeHost home = cluster.nodes.get(0);
+    InodeId file = makeFile(first, directory(first, "replicas", "2"));
+    try (OpenFile open = open(first, file)) {
+      new Program(first).write(open, 0, 8, 1, false);
+    }
+    NodeHost reader = cluster.add(AMPLE_BYTES, "dirsync");
+    try (OpenFile open = open(reader.node(), file)) {
+      Runnable allowFailOver =
+          cluster.network.drop(call -> call.request().getOperation().hasChangeLayout());
+      home.kill();
+      cluster.awaitLeaseEnd(home);
+      var read = cluster.inBackground(() -> new Program(reader.node()).read(open, 0, 8));
+      cluster.pass(Duration.ofSeconds(1));
+      Runnable reconnect = cutOffFromService(reader);
+      cluster.pass(Duration.ofSeconds(25));
+      reconnect.run();
+      cluster.pass(Duration.ofSeconds(8));
+
+      allowFailOver.run();
+
+      assertThat(cluster.join(read)).containsExactly(1);
+    }
+  }
 }

@@ -50,6 +50,9 @@ final class Retry {
 
   private static final long FAIL_OVER_NANOS = TimeUnit.SECONDS.toNanos(30);
 
+  /** Of a longer wait for the service only this counts, as no backup can take over without it. */
+  private static final long LONGEST_COUNTED_NANOS = TimeUnit.SECONDS.toNanos(1);
+
   /** How long another host may take from fencing a file to changing its layout. */
   private static final long CHANGE_NANOS = TimeUnit.SECONDS.toNanos(10);
 
@@ -206,13 +209,16 @@ final class Retry {
 
   /** The layout now. If the primary has ended or lost the part, a backup takes over first. */
   private Layout locate(int part, NodeId former, FsException failure) {
-    long since = environment.nanos();
+    long waited = 0;
     try {
       Attributes file = metadata.attributes(inode);
       sealed = file.isSealed();
       Layout now = file.layout();
+      long askedAt = environment.nanos();
       while (isPrimary(now, part, former) && !metadata.node(former).alive()) {
-        if (now.part(part).inSync().isEmpty() || environment.nanos() - since > FAIL_OVER_NANOS) {
+        waited += Math.min(environment.nanos() - askedAt, LONGEST_COUNTED_NANOS);
+        askedAt = environment.nanos();
+        if (now.part(part).inSync().isEmpty() || waited > FAIL_OVER_NANOS) {
           throw failure;
         }
         pause(FAIL_OVER_PAUSE_MILLIS, failure);
