@@ -8,6 +8,7 @@ import io.regionfs.archive.FileNames;
 import io.regionfs.archive.LostStores;
 import io.regionfs.archive.LostStores.Loss;
 import io.regionfs.archive.Progress;
+import io.regionfs.archive.snapshot.Databases;
 import io.regionfs.archive.snapshot.FileStatus;
 import io.regionfs.archive.snapshot.LostFileException;
 import io.regionfs.archive.snapshot.Workers;

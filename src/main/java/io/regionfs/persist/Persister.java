@@ -6,6 +6,7 @@ import io.regionfs.archive.FileChangedException;
 import io.regionfs.archive.LostStores;
 import io.regionfs.archive.MountAttributes;
 import io.regionfs.archive.Progress;
+import io.regionfs.archive.snapshot.Databases;
 import io.regionfs.archive.snapshot.Digest;
 import io.regionfs.archive.snapshot.FileStatus;
 import io.regionfs.archive.snapshot.HeldFile;

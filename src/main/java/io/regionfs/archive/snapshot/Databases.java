@@ -1,16 +1,15 @@
-package io.regionfs.persist;
+package io.regionfs.archive.snapshot;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.regionfs.archive.SavedFile;
-import io.regionfs.archive.snapshot.FileStatus;
 import io.regionfs.model.DatabaseJournals;
 import io.regionfs.posix.SystemCallException;
 import java.io.IOException;
 import java.util.regex.Pattern;
 
 /** Recognises the databases that have journals. A torn copy of one is damaged for good. */
-final class Databases {
+public final class Databases {
   /** Sources: "Database File Format" of SQLite, and {@code MainHeader} of DuckDB. */
   private static final Pattern HEADER = Pattern.compile("(?s)SQLite format 3\0|.{8}DUCK");
 
@@ -20,7 +19,7 @@ final class Databases {
   private Databases() {}
 
   /** Whether the file is such a database, or a journal. */
-  static boolean isPart(int root, String name) throws IOException {
+  public static boolean isPart(int root, String name) throws IOException {
     return DatabaseJournals.databaseOf(name).isPresent()
         || hasJournal(root, name)
         || hasHeader(root, name);
