@@ -217,6 +217,22 @@ def padding():
     assert whole(there) == mapping[:] + bytes(8 * len(steps))
 
 
+def uncached_padding():
+    """The kernel keeps a last page that it has not read locked during a write. The node must not wait for it."""
+    for data in bytes(100), b'y' * 100:
+        with open(here, 'wb') as file:
+            file.write(b'x' * (SIZE + 100))
+        fd = os.open(here, os.O_RDWR)
+        with mmap.mmap(fd, PAGE) as mapping:
+            mapping[0] = ord('z')
+            mapping.flush()
+            os.posix_fadvise(fd, PAGE, 0, os.POSIX_FADV_DONTNEED)
+            os.pwrite(fd, data, SIZE + 100)
+        os.close(fd)
+        assert whole(here) == whole(there) == b'z' + b'x' * (SIZE + 99) + data
+        os.unlink(here)
+
+
 def direct_descriptors():
     """Linux before 6.6 cannot map a descriptor whose reads and writes pass the pages by."""
     mapped(os.O_RDWR | os.O_CREAT)

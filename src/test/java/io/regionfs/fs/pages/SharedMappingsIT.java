@@ -62,6 +62,7 @@ class SharedMappingsIT extends SharedCluster {
         "fresh_reads",
         "appends",
         "padding",
+        "uncached_padding",
         "direct_descriptors",
         "sealed",
         "whole_words",

@@ -4,8 +4,6 @@ import io.regionfs.fuse.cache.notices.KernelNotifier;
 import io.regionfs.fuse.protocol.NodeIds;
 import io.regionfs.fuse.protocol.Opcode;
 import io.regionfs.fuse.protocol.Reply;
-import io.regionfs.fuse.protocol.ReplyLayout.Attr;
-import io.regionfs.fuse.protocol.ReplyLayout.AttrOut;
 import io.regionfs.fuse.protocol.ReplyLayout.Entry;
 import io.regionfs.fuse.protocol.Request;
 import io.regionfs.fuse.protocol.RequestLayout.Header;
@@ -29,7 +27,6 @@ import java.util.function.Consumer;
 public final class HiddenDirectory {
   private static final InodeId NODE = NodeIds.directorySubstitute(new InodeId(0), 0);
   private static final long FOR_EVER_SECONDS = Integer.MAX_VALUE;
-  private static final int OWNER_SEARCHES = 0100;
 
   private final String name;
   private final KernelNotifier notifier;
@@ -114,7 +111,7 @@ public final class HiddenDirectory {
     }
     out.begin(in.unique());
     if (!lookup) {
-      sendAttributes(out, node);
+      Placeholders.send(notifier, out, node, FileType.DIRECTORY);
     } else if (inside) {
       sendFile(out, nameIn(in));
     } else {
@@ -125,14 +122,6 @@ public final class HiddenDirectory {
 
   private static String nameIn(Request in) {
     return new String(in.string(Header.BYTES), StandardCharsets.ISO_8859_1);
-  }
-
-  /** The root's real attributes might have to wait. After the notice the kernel discards these. */
-  private void sendAttributes(Reply out, InodeId directory) {
-    var _ = notifier.dropAttributes(directory.value());
-    out.clear(AttrOut.END);
-    put(out, AttrOut.ATTR, directory, FileType.DIRECTORY);
-    var _ = out.send(AttrOut.END);
   }
 
   private void sendFile(Reply out, String link) {
@@ -154,14 +143,7 @@ public final class HiddenDirectory {
     out.int64(Entry.NODE, node.value());
     out.int64(Entry.ENTRY_VALID, validSeconds);
     out.int64(Entry.ATTR_VALID, validSeconds);
-    put(out, Entry.ATTR, node, type);
+    Placeholders.put(out, Entry.ATTR, node, type);
     return out.send(Entry.END);
-  }
-
-  private static void put(Reply out, int at, InodeId node, FileType type) {
-    out.int64(at + Attr.INODE, node.value());
-    out.int32(at + Attr.MODE, type.modeBits() | OWNER_SEARCHES);
-    out.int32(at + Attr.LINKS, 1);
-    out.int32(at + Attr.UID, LibC.INSTANCE.getuid());
   }
 }

@@ -9,6 +9,7 @@ import io.regionfs.fuse.protocol.Request;
 import io.regionfs.fuse.protocol.RequestLayout.Handle;
 import io.regionfs.fuse.transport.RequestGate;
 import io.regionfs.model.Errno;
+import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import io.regionfs.posix.LibC;
@@ -29,7 +30,8 @@ import org.jspecify.annotations.Nullable;
  * its mapping could end in a page that no longer belongs to the file.
  *
  * <p>So the node opens the file in its own mount and flushes it. This class answers the requests of
- * that descriptor. The filesystem does not see them. Thread-safe.
+ * that descriptor and of its open. The filesystem does not see them, so they wait for no page, and
+ * a write that holds one can wait for them. Thread-safe.
  */
 public final class WriteBacks {
   /** No file of a program has this handle. It needs no state, so it survives a restart. */
@@ -206,21 +208,26 @@ public final class WriteBacks {
       return true;
     }
     InodeId opened = opening.isEmpty() ? null : opening.get(descriptors.callerOf(in.thread()));
-    if (opened == null) {
+    if (opened == null
+        || (opcode != Opcode.GETATTR && opcode != Opcode.OPEN)
+        || !opened.equals(in.node())) {
       return false;
     }
-    if (opcode != Opcode.OPEN || !opened.equals(in.node())) {
-      // The kernel discards the attributes in the answer then. For a new mtime it would drop pages.
-      var _ = notifier.dropAttributes(opened.value());
-      return false;
-    }
-    int at = ReplyLayout.Header.BYTES;
     out.begin(in.unique());
+    if (opcode == Opcode.GETATTR) { // the kernel checks the rights
+      Placeholders.send(notifier, out, opened, FileType.FILE);
+    } else {
+      sendOpened(out);
+    }
+    return true;
+  }
+
+  private static void sendOpened(Reply out) {
+    int at = ReplyLayout.Header.BYTES;
     out.int64(at + ReplyLayout.Open.HANDLE, HANDLE);
     out.int32(
         at + ReplyLayout.Open.FLAGS, ReplyLayout.Open.DIRECT_IO | ReplyLayout.Open.KEEP_CACHE);
     out.int32(at + ReplyLayout.Open.BACKING_ID, 0);
     out.send(at + ReplyLayout.Open.BYTES);
-    return true;
   }
 }
