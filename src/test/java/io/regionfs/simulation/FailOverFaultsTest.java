@@ -396,4 +396,39 @@ class FailOverFaultsTest extends WorstMoments {
       assertThat(cluster.join(read)).containsExactly(1);
     }
   }
+
+  @Test
+  void theTimeWithoutTheServiceDoesNotCountAgainstARestore() {
+    List<NodeHost.Node> nodes = start(3);
+    NodeHost home = cluster.nodes.get(0);
+    NodeHost reader = cluster.nodes.get(2);
+    InodeId file = makeFile(nodes.get(0), InodeId.ROOT);
+    int size = 2 << 20;
+    try (OpenFile open = open(nodes.get(0), file)) {
+      new Program(nodes.get(0)).write(open, size - 8, 8, 1, false);
+    }
+    Programs.setAttribute(nodes.get(0), file, "sealed", "1");
+    try (OpenFile open = nodes.get(1).files().open(file, 0, Program.CALLER)) {
+      for (int at = 0; at < size; at += 4096) {
+        var _ = new Program(nodes.get(1)).read(open, at, 4096);
+      }
+    }
+    try (OpenFile open = reader.files().open(file, 0, Program.CALLER)) {
+      Runnable allowRestore =
+          cluster.network.drop(call -> call.request().getOperation().hasChangeLayout());
+      home.kill();
+      cluster.awaitLeaseEnd(home);
+      var read = cluster.inBackground(() -> new Program(reader.node()).read(open, size - 8, 8));
+      cluster.pass(Duration.ofSeconds(1));
+      Runnable reconnect = cutOffFromService(reader);
+      cluster.pass(Duration.ofMinutes(5));
+      reconnect.run();
+      cluster.pass(Duration.ofSeconds(8));
+      assertThat(read).isNotDone();
+
+      allowRestore.run();
+
+      assertThat(cluster.join(read)).containsExactly(1);
+    }
+  }
 }

@@ -50,9 +50,6 @@ final class Retry {
 
   private static final long FAIL_OVER_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-  /** Of a longer wait for the service only this counts, as no backup can take over without it. */
-  private static final long LONGEST_COUNTED_NANOS = TimeUnit.SECONDS.toNanos(1);
-
   /** How long another host may take from fencing a file to changing its layout. */
   private static final long CHANGE_NANOS = TimeUnit.SECONDS.toNanos(10);
 
@@ -73,6 +70,27 @@ final class Retry {
   private int refusals;
   private boolean warned;
   private boolean sealed;
+  private @Nullable Allowance forRestore;
+
+  /** The time that another host gets for a step which it cannot take without the service. */
+  private final class Allowance {
+    /** Of a longer time between two looks only this counts: the service was away. */
+    private static final long LONGEST_COUNTED_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private long left;
+    private long lookedAt = environment.nanos();
+
+    Allowance(long nanos) {
+      left = nanos;
+    }
+
+    boolean isSpent() {
+      long now = environment.nanos();
+      left -= Math.min(now - lookedAt, LONGEST_COUNTED_NANOS);
+      lookedAt = now;
+      return left < 0;
+    }
+  }
 
   /**
    * @param used whether an operation on the file has succeeded before
@@ -149,7 +167,10 @@ final class Retry {
       throw orInterrupt(e, failure);
     }
     if (file.layout().primaries().equals(known.primaries())) {
-      if (!restoring || isLaterThan(RESTORE_NANOS + file.size() * RESTORE_NANOS_PER_BYTE)) {
+      if (forRestore == null) {
+        forRestore = new Allowance(RESTORE_NANOS + file.size() * RESTORE_NANOS_PER_BYTE);
+      }
+      if (!restoring || forRestore.isSpent()) {
         throw failure;
       }
       checkPatience(failure);
@@ -186,14 +207,14 @@ final class Retry {
    * If the service lacks the version, a {@link FurtherPart} is being added, or its host has died.
    */
   private Layout awaitVersion(long version, FsException failure) {
-    long since = environment.nanos();
+    Allowance forChange = new Allowance(CHANGE_NANOS);
     try {
       Layout now = metadata.attributes(inode).layout();
       while (now.version() < version) {
         checkPatience(failure);
         pause(BUSY_PAUSE_MILLIS, failure);
         now =
-            environment.nanos() - since > CHANGE_NANOS
+            forChange.isSpent()
                 ? hosts.raiseVersion(inode, now)
                 : metadata.attributes(inode).layout();
       }
@@ -209,16 +230,13 @@ final class Retry {
 
   /** The layout now. If the primary has ended or lost the part, a backup takes over first. */
   private Layout locate(int part, NodeId former, FsException failure) {
-    long waited = 0;
     try {
       Attributes file = metadata.attributes(inode);
       sealed = file.isSealed();
       Layout now = file.layout();
-      long askedAt = environment.nanos();
+      Allowance forFailOver = new Allowance(FAIL_OVER_NANOS);
       while (isPrimary(now, part, former) && !metadata.node(former).alive()) {
-        waited += Math.min(environment.nanos() - askedAt, LONGEST_COUNTED_NANOS);
-        askedAt = environment.nanos();
-        if (now.part(part).inSync().isEmpty() || waited > FAIL_OVER_NANOS) {
+        if (now.part(part).inSync().isEmpty() || forFailOver.isSpent()) {
           throw failure;
         }
         pause(FAIL_OVER_PAUSE_MILLIS, failure);
