@@ -168,13 +168,16 @@ def stores_at_home(file: Shared) -> None:
 def copies_and_seals(file: Shared) -> None:
     check(call(file.fds[1], ADD, 0, 1), (errno.EOPNOTSUPP, 0, 0, False))
     os.pwrite(file.fds[1], struct.pack("=Q", 5), 0)
+    earlier = os.open(file.paths[1], os.O_RDONLY)
     for fd in file.fds:
         os.close(fd)
     regionfs("seal", file.paths[0])
-    sealed = os.open(file.paths[2], os.O_RDONLY)
-    check(call(sealed, WAIT_AT_LEAST, 0, 0, 5), (0, 5, 5, False))
-    check(call(sealed, WAIT_AT_LEAST, 0, 0, 6).error, errno.EPERM)
-    check(call(sealed, LOAD, SIZE).error, errno.EINVAL)
+    for path in file.paths[1:]:
+        sealed = os.open(path, os.O_RDONLY)
+        check(call(sealed, WAIT_AT_LEAST, 0, 0, 5), (0, 5, 5, False))
+        check(call(sealed, WAIT_AT_LEAST, 0, 0, 6).error, errno.EPERM)
+        check(call(sealed, LOAD, SIZE).error, errno.EINVAL)
+    os.close(earlier)
 
 
 def deadlines_and_signals(file: Shared) -> None:

@@ -7,6 +7,7 @@ import io.regionfs.fs.inodes.OpenInode;
 import io.regionfs.fs.pages.InodePages;
 import io.regionfs.meta.Metadata;
 import io.regionfs.meta.VersionGate;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import java.util.OptionalLong;
@@ -85,6 +86,12 @@ public final class FileWords {
   /** The error that a program gets for a failed wait. May ask the metadata service. */
   public FsException explain(FsException failure) {
     return explained.apply(failure);
+  }
+
+  /** Whether the file is known to be sealed by now, whenever it was opened. Does not wait. */
+  public boolean areFinal() {
+    Attributes file = host.metadata.leasedAttributes(inode.id());
+    return file != null && file.isSealed();
   }
 
   /** False if a change need not {@link OpenFile#kill} anything. Does not wait. */

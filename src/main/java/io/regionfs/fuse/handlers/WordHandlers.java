@@ -93,9 +93,13 @@ final class WordHandlers {
     long value = Memory.getLong(out.staging().address());
     request.onResult(call, call.resultOf(value));
     if (!call.until().isMetBy(value)) {
-      throw new FsException(Errno.EPERM, "the file is sealed, so the wait could never end");
+      throw endless();
     }
     request.send(out, null);
+  }
+
+  private static FsException endless() {
+    return new FsException(Errno.EPERM, "the file is sealed, so the wait could never end");
   }
 
   private void serve(Request in, WordRequest request, WordCall call, WordFile file, Reply out) {
@@ -107,14 +111,18 @@ final class WordHandlers {
       }
       WordCall load = WordCall.load(call.offset()).waitingFor(until);
       boolean isLate = result != null && request.nanosLeft() == 0;
-      if (!isLate && waiting.tryAdd(request, load, file, result, out)) {
+      boolean isFinal = call.change() == null && file.file().words().areFinal();
+      if (!isLate && !isFinal && waiting.tryAdd(request, load, file, result, out)) {
         return;
       }
-      if (result == null) {
+      if (result == null || isFinal) { // the last write may have come just before the seal
         result = file.file().words().use(call.withoutWait());
         request.onResult(call, result);
       }
       if (!until.isMetBy(result.current())) {
+        if (isFinal) {
+          throw endless();
+        }
         request.send(out, request.nanosLeft() == 0 ? Errno.ETIMEDOUT : Errno.EAGAIN);
         return;
       }
