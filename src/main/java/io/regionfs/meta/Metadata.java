@@ -58,6 +58,9 @@ public interface Metadata extends AutoCloseable {
    */
   String SEALED = "regionfs.sealed";
 
+  /** The value of {@link #SEALED} while nobody writes a file, but only its home knows its size. */
+  String SEALED_WHEN_SETTLED = "c";
+
   /**
    * The extended attribute that says on how many hosts the bytes of a file should be, as one digit.
    * What is made in a directory inherits it.

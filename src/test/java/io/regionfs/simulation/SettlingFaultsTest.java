@@ -35,6 +35,33 @@ class SettlingFaultsTest extends WorstMoments {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aFileThatNobodyWritesIsSealedWhenTheCallReturns(boolean isClosedMeanwhile) {
+    List<NodeHost.Node> nodes = start(2);
+    Program home = new Program(nodes.get(0));
+    InodeId file = makeFile(home.node, InodeId.ROOT);
+    try (OpenFile open = open(home.node, file)) {
+      home.write(open, 0, 8, 1, false);
+    }
+    cluster.pass(Duration.ofSeconds(5));
+    Runnable closeWithoutSize =
+        () -> {
+          cluster.pass(Duration.ofMillis(100));
+          var _ = nodes.get(1).metadata().close(file, null);
+        };
+
+    var _ = nodes.get(1).metadata().open(file, true);
+    if (isClosedMeanwhile) {
+      var _ = inBackground(closeWithoutSize);
+    } else {
+      closeWithoutSize.run();
+    }
+    Programs.setAttribute(home.node, file, "sealed", "1");
+
+    assertThat(home.node.files().attributes(file).isSealed()).isTrue();
+  }
+
   @Test
   void aFileIsSettledIfItsCloseWithoutASizeComesInAJournal() {
     Program home = new Program(start(1).get(0));
@@ -135,7 +162,7 @@ class SettlingFaultsTest extends WorstMoments {
   void aSettledFileIsNotChangedByTheLastWriteOfAWriterThat(String fate, int seed)
       throws IOException {
     cluster.close();
-    cluster = new SimulatedCluster(seed);
+    makeCluster(seed);
     Program home = new Program(start(1).get(0));
     NodeHost writer = cluster.add(AMPLE_BYTES);
     InodeId top = directory(home.node);

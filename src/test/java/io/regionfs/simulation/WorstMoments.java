@@ -27,7 +27,11 @@ abstract class WorstMoments {
 
   @BeforeEach
   void makeCluster() throws IOException {
-    cluster = new SimulatedCluster(1);
+    makeCluster(1);
+  }
+
+  void makeCluster(int seed) throws IOException {
+    cluster = new SimulatedCluster(seed);
     cluster.scheduler.checksInvariants = true;
   }
 

@@ -28,6 +28,9 @@ public final class SealAttribute {
    */
   private static final long CLOSING_NANOS = TimeUnit.MILLISECONDS.toNanos(300);
 
+  /** If the last closes have overlapped, the service settles the file a second later. */
+  private static final long SETTLING_NANOS = TimeUnit.SECONDS.toNanos(3);
+
   private static final Backoff BACKOFF = Backoff.ofMillis(1, 32);
 
   private final Environment environment;
@@ -41,8 +44,11 @@ public final class SealAttribute {
   }
 
   byte[] get(InodeId inode) {
-    String stored = new String(metadata.xattr(inode, NAME), StandardCharsets.UTF_8);
-    return (stored.equals(SEALED) ? SEALED : PENDING).getBytes(StandardCharsets.UTF_8);
+    return (stored(inode).equals(SEALED) ? SEALED : PENDING).getBytes(StandardCharsets.UTF_8);
+  }
+
+  private String stored(InodeId inode) {
+    return new String(metadata.xattr(inode, NAME), StandardCharsets.UTF_8);
   }
 
   /**
@@ -86,9 +92,14 @@ public final class SealAttribute {
     long start = environment.nanos();
     for (int looks = 1;
         metadata.attributes(file).seal() == Seal.PENDING
-            && environment.nanos() - start < CLOSING_NANOS;
+            && mayBeSealedSoon(file, environment.nanos() - start);
         looks++) {
       environment.sleep(BACKOFF.pause(looks), e -> OpenInode.interrupted(file, e));
     }
+  }
+
+  private boolean mayBeSealedSoon(InodeId file, long waited) {
+    return waited < CLOSING_NANOS
+        || (waited < SETTLING_NANOS && stored(file).equals(Metadata.SEALED_WHEN_SETTLED));
   }
 }

@@ -28,7 +28,7 @@ public final class Seals {
   public static final ByteString NAME = ByteString.copyFromUtf8(Metadata.SEALED);
 
   private static final ByteString OPEN = ByteString.copyFromUtf8("o");
-  private static final ByteString CLOSED = ByteString.copyFromUtf8("c");
+  private static final ByteString CLOSED = ByteString.copyFromUtf8(Metadata.SEALED_WHEN_SETTLED);
   private static final ByteString SEALED = ByteString.copyFromUtf8("1");
 
   private final Inodes inodes;
