@@ -449,6 +449,12 @@ public interface Metadata extends AutoCloseable {
    */
   ClusterNode node(NodeId id);
 
+  /**
+   * Whether a node had no lease a second ago. False while the service does not answer: the node may
+   * have come back since the list that {@link #node} still uses.
+   */
+  boolean isKnownToBeAway(NodeId id);
+
   /** Describes the metadata service, for {@code status}. */
   ServiceReport service();
 

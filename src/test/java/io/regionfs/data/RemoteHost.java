@@ -179,6 +179,9 @@ public final class RemoteHost implements AutoCloseable {
                   || method.getName().equals("requireVersionFor")) {
                 return null;
               }
+              if (method.getName().equals("isKnownToBeAway")) {
+                return !alive;
+              }
               if (!method.getName().equals("node")) {
                 throw new UnsupportedOperationException(method.getName());
               }

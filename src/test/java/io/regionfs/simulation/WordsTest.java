@@ -415,4 +415,24 @@ class WordsTest extends WorstMoments {
     assertThatThrownBy(() -> opens.get(1).words().use(ADD)).hasMessageContaining("lost");
     assertThat(opens.get(2).words().use(ADD).old()).isZero();
   }
+
+  @Test
+  void aHostWithoutTheServiceDoesNotGiveUpAHomeThatHasComeBack() {
+    OpenFile open = openEverywhere().get(1);
+    String caller = cluster.nodes.get(1).name;
+    Runnable rejoin = cutOffFromService(home());
+    cluster.awaitLeaseEnd(home());
+    Runnable reconnect =
+        cluster.network.drop(call -> call.from().equals(caller) && !call.request().hasHome());
+    rejoin.run();
+    cluster.eventually(() -> assertThat(cluster.consensus.isLiving(home().id())).isTrue());
+
+    Runnable deliver = cluster.network.drop(WordsTest::changesWord);
+    var added = cluster.inBackground(() -> open.words().use(ADD));
+    cluster.pass(Duration.ofSeconds(4));
+    deliver.run();
+    reconnect.run();
+
+    assertThat(cluster.join(added).current()).isEqualTo(1);
+  }
 }

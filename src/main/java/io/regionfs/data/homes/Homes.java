@@ -34,8 +34,8 @@ import org.slf4j.LoggerFactory;
  *            -> PAUSING     a transfer or a call has failed, which
  *                           closes the connection and voids all that the home gave out over it
  * PAUSING    -> CONNECTING  after a pause that doubles up to 500 ms; under 8 ms if the home is busy
- *            -> GIVING UP   the home is not alive or this object is closed (EIO); the optional time
- *                           limit has passed (ETIMEDOUT)
+ *            -> GIVING UP   the service says that the home is not alive, or this object is closed
+ *                           (EIO); the optional time limit has passed (ETIMEDOUT)
  * any        -> GIVING UP   the thread is interrupted (EINTR)
  * GIVING UP  -> failed      at once; but an interrupted operation under a lock first waits until the
  *                           home has fenced an unanswered attempt
@@ -302,7 +302,7 @@ public final class Homes implements AutoCloseable {
       LOG.debug("Node {} did not do its part: {}", home, failure.getMessage());
       Duration waited = Duration.ofNanos(environment.nanos() - since);
       ClusterNode host = metadata.node(home);
-      if (!host.alive()) {
+      if (!host.alive() && metadata.isKnownToBeAway(home)) {
         throw new AbsentHostException(host.name(), failure);
       }
       if (limit != null && waited.compareTo(limit) > 0) {

@@ -91,16 +91,28 @@ final class KnownNodes {
     return !usable ? heard(list.get(), asked).nodes.get(id) : node;
   }
 
+  /** See {@link Metadata#isKnownToBeAway}. */
+  boolean isAway(NodeId id) {
+    Listing known = recent();
+    return known != null && known.living.stream().noneMatch(node -> node.id().equals(id));
+  }
+
   List<ClusterNode> living() {
+    Listing known = recent();
+    known = known != null ? known : listing;
+    long asked = version;
+    return (known != null ? known : heard(list.get(), asked)).living;
+  }
+
+  /** Null if the service does not answer. */
+  private @Nullable Listing recent() {
     Listing known = listing;
-    if (known == null || isStale(known)) {
-      long asked = version;
-      List<ClusterNode> nodes = ask();
-      if (nodes != null || known == null) {
-        known = heard(nodes == null ? list.get() : nodes, asked);
-      }
+    if (known != null && !isStale(known)) {
+      return known;
     }
-    return known.living;
+    long asked = version;
+    List<ClusterNode> nodes = ask();
+    return nodes == null ? null : heard(nodes, asked);
   }
 
   private @Nullable List<ClusterNode> ask() {

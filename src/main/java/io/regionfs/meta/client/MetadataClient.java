@@ -560,6 +560,11 @@ public final class MetadataClient implements Metadata {
   }
 
   @Override
+  public boolean isKnownToBeAway(NodeId id) {
+    return known.isAway(id);
+  }
+
+  @Override
   public ServiceReport service() {
     io.regionfs.proto.ServiceReport report = ask(Query.newBuilder().setService(PING)).getService();
     return new ServiceReport(
