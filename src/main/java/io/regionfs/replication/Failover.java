@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -77,8 +78,11 @@ final class Failover implements AutoCloseable {
   /** One is held while this host finds out whose a region is, and may become its primary. */
   private final InodeLocks locks;
 
-  /** Regions that their primary is handing over. The thread of the move finds out how it went. */
-  private final Set<InodeId> moving = ConcurrentHashMap.newKeySet();
+  /**
+   * Regions that their primary is handing over. The thread of the move finds out how it went, and
+   * then completes the value.
+   */
+  private final Map<InodeId, CompletableFuture<Void>> moving = new ConcurrentHashMap<>();
 
   /** Regions for whose primary another host takes this one. */
   private final Set<InodeId> expected = ConcurrentHashMap.newKeySet();
@@ -193,14 +197,24 @@ final class Failover implements AutoCloseable {
     Held backup = held.all().get(inode);
     if (backup != null && !backup.home().equals(NodeId.NONE)) {
       ask(backup.home(), List.of(inode), Map.of(inode, backup));
-      if (replicator.incoming().journals().holdsBack(inode, backup.number())
+      var journals = replicator.incoming().journals();
+      if ((journals.holdsBack(inode, backup.number()) || moving.containsKey(inode))
           && hosts.findMissing(List.of(inode), backup.home()).getMissing().getInodesCount() > 0) {
-        replicator
-            .incoming()
-            .journals()
-            .finishNow(backup.number()); // its node may keep it open for long
+        journals.finishNow(backup.number()); // its node may keep it open for long
+        awaitMove(inode); // it may still be waiting for the primary's former process
         replacePrimary(inode, backup, true);
       }
+    }
+  }
+
+  private void awaitMove(InodeId inode) {
+    CompletableFuture<Void> end = moving.get(inode);
+    try {
+      if (end != null) {
+        memory.environment().await(end);
+      }
+    } catch (InterruptedException e) {
+      throw new FsException(Errno.EINTR, "interrupted while file " + inode + " was moving", e);
     }
   }
 
@@ -282,12 +296,15 @@ final class Failover implements AutoCloseable {
    * @throws FsException if this host is not the primary
    */
   void takeOver(InodeId inode, Supplier<RegionStat> promote) {
+    CompletableFuture<Void> end = new CompletableFuture<>();
     Held backup =
         locks.get(
             inode,
             () -> {
               Held found = held.all().get(inode);
-              if (found == null || !held.becomeCandidate(inode, found) || !moving.add(inode)) {
+              if (found == null
+                  || !held.becomeCandidate(inode, found)
+                  || moving.putIfAbsent(inode, end) != null) {
                 throw new FsException(Errno.ESTALE, "the new home has lost its copy: try again");
               }
               return found;
@@ -307,6 +324,7 @@ final class Failover implements AutoCloseable {
       }
     } finally {
       moving.remove(inode);
+      end.complete(null);
       replicator.watch();
     }
   }
@@ -403,7 +421,7 @@ final class Failover implements AutoCloseable {
     locks.run(
         inode,
         () -> {
-          if (moving.contains(inode) || !backup.equals(held.all().get(inode))) {
+          if (moving.containsKey(inode) || !backup.equals(held.all().get(inode))) {
             return;
           }
           if (backup.pendingVersion() != 0) {

@@ -1,5 +1,6 @@
 package io.regionfs.simulation;
 
+import static io.regionfs.proto.HandOverStep.HAND_OVER_STEP_PROMOTE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
@@ -73,6 +74,40 @@ class FailOverFaultsTest extends WorstMoments {
     try (OpenFile open = open(reader.node, file)) {
       assertThat(reader.read(open, 0, 8)).containsExactly(1);
     }
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2})
+  void aBackupReplacesAWipedHomeWhoseAnswerItsMoveStillAwaits(int reading) {
+    List<NodeHost.Node> nodes = start(3);
+    NodeHost home = cluster.nodes.get(0);
+    NodeHost target = cluster.nodes.get(1);
+    InodeId file = makeFile(home.node(), InodeId.ROOT);
+    try (OpenFile open = open(home.node(), file)) {
+      new Program(home.node()).write(open, 0, 8, 1, false);
+    }
+    Predicate<Network.Call> lastStep =
+        call -> call.request().getHome().getHandOver().getStep() == HAND_OVER_STEP_PROMOTE;
+    List<Network.Call> sent = cluster.network.record(lastStep);
+    Runnable deliver = cluster.network.drop(lastStep);
+    var _ =
+        cluster.inBackground(
+            () -> catchThrowable(() -> cluster.operator().move(file, home.id(), target.name)));
+    cluster.await(() -> !sent.isEmpty(), () -> "the file does not move");
+    home.kill();
+    home.loseMemory();
+    cluster.startAgain(home);
+
+    var read =
+        cluster.inBackground(() -> {
+          try (OpenFile open = nodes.get(reading).files().open(file, 0, Program.CALLER)) {
+            return new Program(nodes.get(reading)).read(open, 0, 8);
+          }
+        });
+    cluster.pass(Duration.ofSeconds(1));
+    deliver.run();
+
+    assertThat(cluster.join(read)).containsExactly(1);
   }
 
   @ParameterizedTest
