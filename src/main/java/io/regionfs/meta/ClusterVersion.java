@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
  */
 public final class ClusterVersion {
   /** The release of this program, and so the highest version that it knows. */
-  public static final int LATEST = 10;
+  public static final int LATEST = 11;
 
   /** The oldest release whose running processes this program works with. */
   public static final int PREVIOUS = LATEST - 1;

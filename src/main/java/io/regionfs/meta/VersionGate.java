@@ -32,24 +32,10 @@ public final class VersionGate {
   public static final String WORDS = "words";
 
   /** What this release has added. The next release deletes these rows. */
-  static final List<Row> TABLE =
-      List.of(
-          new Row(10, "Operation.raise_version", Until.PASSED, "the version of the cluster"),
-          new Row(10, "AddNode.release", Until.PASSED, "the release of a node"),
-          new Row(10, "CacheEntry.identity", Until.UNUSED, "the identity of an origin's file"),
-          new Row(10, "CacheOptions.immutable", Until.REFUSED, "an immutable cache"),
-          new Row(10, "ListQuery.only_new", Until.REFUSED, "a copy of a cache's new files"),
-          new Row(10, COPY_UP, Until.REFUSED, "a change of an origin's file in a cache"),
-          new Row(10, "Query.hidden_names", Until.REFUSED, "a list of a cache's removed names"),
-          new Row(10, "Query.newer_files", Until.REFUSED, "a count of an origin's newer files"),
-          new Row(10, "Open.mapper", Until.UNUSED, "the mark for a lost host's mappings"),
-          new Row(10, WORD_SIZE, Until.REFUSED, "the attribute user.regionfs.word"),
-          new Row(10, "Query.paths_of", Until.REFUSED, "the present path of a file"),
-          new Row(10, WORDS, Until.REFUSED, "an atomic operation or a wait through a mount"),
-          new Row(10, WRITE_BACK, Until.REFUSED, "a write-back on all hosts"));
+  static final List<Row> TABLE = List.of();
 
   /** The last {@link Revision} that the previous release knows. */
-  private static final int PREVIOUS_REVISION = Revision.VERSIONS_DATA;
+  private static final int PREVIOUS_REVISION = Revision.FENCES_LAPSED_WRITES;
 
   private static final VersionGate GATE = new VersionGate(TABLE);
 
@@ -94,12 +80,16 @@ public final class VersionGate {
    * @throws FsException EOPNOTSUPP if it has to wait for a higher version
    */
   public static void require(String name, int version) {
-    var _ = GATE.isUnused("regionfs." + name, version);
+    GATE.check(name, version);
   }
 
   /** The latest {@link Revision} by which a cluster of this version may apply commands. */
   public static int revision(int version) {
     return version >= ClusterVersion.LATEST ? Revision.LATEST : PREVIOUS_REVISION;
+  }
+
+  void check(String name, int version) {
+    var _ = isUnused("regionfs." + name, version);
   }
 
   @SuppressWarnings("unchecked") // a builder makes a message of its own type

@@ -9,7 +9,6 @@ import io.regionfs.meta.VersionGate.Row;
 import io.regionfs.meta.VersionGate.Until;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
-import io.regionfs.proto.AddNode;
 import io.regionfs.proto.Batch;
 import io.regionfs.proto.CacheEntry;
 import io.regionfs.proto.Create;
@@ -42,6 +41,8 @@ class VersionGateTest {
           List.of(
               new Row(NEW, "CacheEntry.hole_bytes", Until.UNUSED, "holes"),
               new Row(NEW, "ChangeCache.options", Until.REFUSED, "--writable"),
+              new Row(NEW, "ListQuery.only_new", Until.REFUSED, "a list of new files"),
+              new Row(NEW, "waits", Until.REFUSED, "a wait for a word"),
               new Row(NEW, "Operation.set_quota", Until.REFUSED, "a quota"),
               new Row(NEW, "FileType.FILE_TYPE_FIFO", Until.REFUSED, "a FIFO")));
 
@@ -95,16 +96,13 @@ class VersionGateTest {
   void queriesAndFeaturesWithoutAFieldWaitToo() {
     Query.Builder query = Query.newBuilder();
     query.getListBuilder().setDirectory(2);
-    assertThat(VersionGate.pass(query.build(), OLD)).isEqualTo(query.build());
+    assertThat(gate.filter(query.build(), OLD)).isEqualTo(query.build());
     query.getListBuilder().setOnlyNew(true);
 
-    assertThatThrownBy(() -> VersionGate.pass(query.build(), OLD)).hasMessageContaining("needs");
-    assertThatThrownBy(() -> VersionGate.require(VersionGate.WRITE_BACK, OLD))
-        .hasMessageContaining("needs");
-    assertThat(VersionGate.pass(query.build(), NEW)).isEqualTo(query.build());
-    VersionGate.require(VersionGate.WRITE_BACK, NEW);
-    assertThatThrownBy(() -> VersionGate.require(VersionGate.WORD_SIZE, OLD))
-        .hasMessageContaining("user.regionfs.word");
+    assertThatThrownBy(() -> gate.filter(query.build(), OLD)).hasMessageContaining("new files");
+    assertThatThrownBy(() -> gate.check("waits", OLD)).hasMessageContaining("a wait for a word");
+    assertThat(gate.filter(query.build(), NEW)).isEqualTo(query.build());
+    gate.check("waits", NEW);
   }
 
   @Test
@@ -125,16 +123,6 @@ class VersionGateTest {
 
     assertThat(version.find()).isTrue();
     assertThat(ClusterVersion.releaseOf(version.group(1))).isEqualTo(ClusterVersion.LATEST);
-  }
-
-  /** Otherwise a replica that does not know the field would have another fingerprint. */
-  @Test
-  void theReleaseOfANodeIsSerializedAfterTheFieldsOfTheLastRelease() throws IOException {
-    List<String> released = Files.readAllLines(RELEASED);
-
-    assertThat(AddNode.getDescriptor().getFields())
-        .filteredOn(field -> released.contains("AddNode." + field.getName()))
-        .allMatch(field -> field.getNumber() <= AddNode.RELEASE_FIELD_NUMBER);
   }
 
   @Test

@@ -66,12 +66,12 @@ class UpgradeTest {
     return Tree.joining(name, name.hashCode()).getAddNode().toBuilder();
   }
 
-  private static AddNode.Builder of080(String name) {
-    return node(name).setVersion("0.8.0");
+  private static AddNode.Builder tooOld(String name) {
+    return node(name).setVersion("0.9.0").setKnowsCacheOptions(true);
   }
 
-  private static AddNode.Builder of090(String name) {
-    return node(name).setVersion("0.9.0").setKnowsCacheOptions(true);
+  private static AddNode.Builder older(String name) {
+    return node(name).setRelease(OLD);
   }
 
   private static Operation.Builder expiry(int node) {
@@ -145,13 +145,13 @@ class UpgradeTest {
 
   @Test
   void theVersionRisesWhenTheLastRunningNodeIsNew() {
-    takeOver(null, of090("a"), of090("b").setProgram(true).setVersion("3.1"));
-    awaitReport(OLD, "host a (0.9.0)", "program b (0.9.0)");
+    takeOver(null, older("a"), older("b").setProgram(true));
+    awaitReport(OLD, "host a (0.10.0)", "program b (0.10.0)");
 
     assertThat(join(node("a").setRelease(NEW)).getClusterVersion()).isEqualTo(OLD);
-    awaitReport(OLD, "program b (0.9.0)");
+    awaitReport(OLD, "program b (0.10.0)");
 
-    Request.Builder leave = Request.newBuilder();
+    Request.Builder leave = Request.newBuilder().setRelease(OLD);
     leave.getMembershipBuilder().setLeave(2);
     call(leave);
     awaitReport(NEW);
@@ -159,15 +159,15 @@ class UpgradeTest {
 
   @Test
   void aHostThatIsDownHoldsNothingBackAndIsRefusedWhenItReturns() {
-    takeOver(null, of090("a"));
+    takeOver(null, older("a"));
     applyToLog(expiry(1));
     awaitReport(NEW);
     long before = fingerprint();
 
-    Reply refusal = join(of090("a"));
+    Reply refusal = join(older("a"));
 
     assertThat(refusal.getErrno()).isEqualTo(Errno.EPROTONOSUPPORT.code());
-    assertThat(refusal.getDetail()).contains("has RegionFS 0.9.0", "install 0.10.0");
+    assertThat(refusal.getDetail()).contains("has RegionFS 0.10.0", "install 0.11.0");
     assertThat(fingerprint()).isEqualTo(before);
   }
 
@@ -178,14 +178,12 @@ class UpgradeTest {
     takeOver(new TwoReplicas());
     awaitReport(OLD, "replica 2 (does not answer)");
 
-    followerSays(AdministrationReply.newBuilder().setVersion("0.8.0"));
+    followerSays(AdministrationReply.newBuilder().setRelease(OLD));
     Request.Builder registration = Request.newBuilder();
     registration.getOperationBuilder().getAddReplicaBuilder().setId(2).setDisk(2);
-    assertThat(call(registration).getDetail()).contains("has RegionFS 0.8.0");
-
-    followerSays(AdministrationReply.newBuilder().setVersion("0.9.0"));
-    assertThat(call(registration).getErrno()).isZero();
-    awaitReport(OLD, "replica 2 (0.9.0)");
+    assertThat(call(registration.setRelease(OLD - 1)).getDetail()).contains("has RegionFS 0.9.0");
+    assertThat(call(registration.setRelease(OLD)).getErrno()).isZero();
+    awaitReport(OLD, "replica 2 (0.10.0)");
 
     followerSays(AdministrationReply.newBuilder().setRelease(NEW));
     awaitReport(NEW);
@@ -197,15 +195,14 @@ class UpgradeTest {
 
   @Test
   void releasesThatAreTwoApartNeverRunTogether() {
-    takeOver(null, of090("a"), of080("b"));
+    takeOver(null, older("a"), tooOld("b"));
     Request.Builder journal = Request.newBuilder();
     journal.getOperationBuilder().getDelegatedBuilder().setNode(2).setAllReturned(true);
     long before = fingerprint();
 
-    assertThat(join(of080("c")).getDetail()).contains("has RegionFS 0.8.0", "works as 0.9.0");
-    assertThat(join(of080("c").setProgram(true)).getDetail()).contains("0.8.0 or older");
+    assertThat(join(tooOld("c")).getDetail()).contains("has RegionFS 0.9.0", "works as 0.10.0");
     assertThat(join(node("d").setRelease(NEW + 1)).getDetail())
-        .contains("has RegionFS 0.11.0", "upgrade all its processes to 0.10.0");
+        .contains("has RegionFS 0.12.0", "upgrade all its processes to 0.11.0");
     // After ENOENT or EINVAL, the node would drop its journal.
     assertThat(call(journal.setNode(2)).getErrno()).isEqualTo(Errno.EPROTONOSUPPORT.code());
     assertThat(fingerprint()).isEqualTo(before);
@@ -228,13 +225,13 @@ class UpgradeTest {
   @Test
   void theLogOrdersARiseAndTheJoinOfAnOlderNode() {
     Operation.Builder rise = Operation.newBuilder().setRaiseVersion(NEW);
-    Operation.Builder older = Operation.newBuilder().setAddNode(of090("a"));
-    applyToLog(older);
+    Operation.Builder join = Operation.newBuilder().setAddNode(older("a"));
+    applyToLog(join);
     assertThat(applyToLog(rise).getErrno()).isEqualTo(Errno.EBUSY.code());
 
     applyToLog(expiry(1));
     assertThat(applyToLog(rise).getErrno()).isZero();
-    assertThat(applyToLog(older).getErrno()).isEqualTo(Errno.EPROTONOSUPPORT.code());
+    assertThat(applyToLog(join).getErrno()).isEqualTo(Errno.EPROTONOSUPPORT.code());
   }
 
   @Test
@@ -247,7 +244,7 @@ class UpgradeTest {
     applyToLog(Operation.newBuilder().setRaiseVersion(NEW + 1));
     assertThatIOException()
         .isThrownBy(() -> restored.restore(snapshot()))
-        .withMessageContaining("start it with 0.11.0");
+        .withMessageContaining("start it with 0.12.0");
   }
 
   private ByteArrayInputStream snapshot() throws IOException {
