@@ -14,7 +14,7 @@ import java.util.concurrent.Executor;
 
 /**
  * Reads and writes of a {@link Region} that are carried out together, in the order in which they
- * were added. Up to 14 of them take about as long as one. On iWARP only, a write that directly
+ * were added. Up to 14 of them take about as long as one. On an RDMA device, a write that directly
  * follows another one waits a round trip for it. {@link Region#newBatch} makes a batch. It can be
  * used again and again, by one thread at a time.
  *

@@ -29,14 +29,16 @@ public interface Batch {
   void readPart(long localAddress, int localKey, long remoteAddress, int remoteKey, int length);
 
   /**
-   * Copies from this host's memory to the peer's. On iWARP, a write that directly follows another
-   * one costs a round trip, because the device does not keep writes in order by itself.
+   * Copies from this host's memory to the peer's. Its bytes may be placed in any order. On an RDMA
+   * device, a write that directly follows another one costs a round trip, because the verbs do not
+   * keep writes in order.
    */
   void write(long localAddress, int localKey, long remoteAddress, int remoteKey, int length);
 
   /**
-   * As {@link #write}, for another part of the same data as the write before. The parts must not
-   * overlap. They may take effect in any order among themselves, so they cost no round trip.
+   * As {@link #write}, for another part of the same data as the write before. Where parts overlap,
+   * their bytes must be equal. They may take effect in any order among themselves, so they cost no
+   * round trip.
    */
   void writePart(long localAddress, int localKey, long remoteAddress, int remoteKey, int length);
 

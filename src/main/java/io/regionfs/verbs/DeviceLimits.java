@@ -32,6 +32,17 @@ public record DeviceLimits(
     boolean onDemandPaging) {
   public static final String IWARP = "iWARP";
 
+  /** The transport of the software device. */
+  public static final String TCP = "TCP";
+
+  /**
+   * Whether the peer places the WRITEs of a connection in the order in which they were posted. The
+   * verbs do not promise that: cards with adaptive routing place packets as they arrive.
+   */
+  public boolean keepsWritesInOrder() {
+    return transport.equals(TCP);
+  }
+
   public boolean isIwarp() {
     return transport.equals(IWARP);
   }

@@ -1,13 +1,16 @@
 package io.regionfs.simulation;
 
 import io.regionfs.posix.Memory;
-import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Batch;
+import io.regionfs.verbs.disni.WorkRequests;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-/** Work requests, and the packets that they become. */
+/**
+ * Work requests, and the packets that they become. A card places the packets of WRITEs in any
+ * order, unless the product's {@link WorkRequests} have another request in between.
+ */
 final class SimulatedBatch implements Batch {
   /**
    * A packet of a request. Its bytes are a copy, so that only the waiting thread's end is touched.
@@ -53,8 +56,18 @@ final class SimulatedBatch implements Batch {
     ADD
   }
 
+  /**
+   * @param followsWrite whether it is a WRITE that the device gets directly after another one
+   */
   private record Work(
-      Kind kind, long local, long remote, int key, int length, long expected, long value) {}
+      Kind kind,
+      long local,
+      long remote,
+      int key,
+      int length,
+      long expected,
+      long value,
+      boolean followsWrite) {}
 
   /** Set while the batch belongs to the device. */
   CompletableFuture<Void> done = new CompletableFuture<>();
@@ -64,15 +77,20 @@ final class SimulatedBatch implements Batch {
 
   private final SimulatedFabric fabric;
   private final List<Work> requests = new ArrayList<>();
+  private final WorkRequests posted;
 
   SimulatedBatch(SimulatedFabric fabric) {
     this.fabric = fabric;
+    this.posted = new WorkRequests(fabric.limits());
   }
 
   /** Longer requests are divided, but never within an aligned word. */
   List<Piece> pieces() {
     List<Piece> pieces = new ArrayList<>();
+    int firstUnordered = 0;
     for (Work work : requests) {
+      firstUnordered = work.followsWrite ? firstUnordered : pieces.size();
+      boolean overtakes = work.kind == Kind.WRITE && fabric.device.isCard();
       for (int done = 0; done < work.length; ) {
         int length = work.length - done;
         if (length > 64 && fabric.scheduler.oneIn(2)) {
@@ -83,7 +101,10 @@ final class SimulatedBatch implements Batch {
         if (work.kind == Kind.WRITE) {
           Memory.get(work.local + done, bytes, 0, length);
         }
+        int overtakable = overtakes ? pieces.size() - firstUnordered : 0;
         pieces.add(
+            pieces.size()
+                - (overtakable == 0 ? 0 : fabric.scheduler.random.nextInt(overtakable + 1)),
             new Piece(
                 work.kind,
                 work.local + done,
@@ -98,20 +119,24 @@ final class SimulatedBatch implements Batch {
     return pieces;
   }
 
-  private void add(Work work, int localKey) {
-    if (requests.size() == MAX_OPERATIONS) {
-      throw new IllegalStateException("the batch is full");
-    }
-    if ((work.kind == Kind.SWAP || work.kind == Kind.ADD)
-        && fabric.device.atomics() == Atomics.NONE) {
-      throw new UnsupportedOperationException("the device has no atomics");
-    }
-    fabric.checkLocal(work.local, localKey, work.length);
-    requests.add(work);
+  /** Notes the operation that {@link #posted} has just taken. */
+  private void add(
+      Kind kind,
+      long local,
+      int localKey,
+      long remote,
+      int key,
+      int length,
+      long expected,
+      long value) {
+    fabric.checkLocal(local, localKey, length);
+    requests.add(
+        new Work(kind, local, remote, key, length, expected, value, posted.endWithTwoWrites()));
   }
 
   @Override
   public void clear() {
+    posted.batch().clear();
     requests.clear();
   }
 
@@ -122,7 +147,8 @@ final class SimulatedBatch implements Batch {
 
   @Override
   public void read(long local, int localKey, long remote, int remoteKey, int length) {
-    add(new Work(Kind.READ, local, remote, remoteKey, length, 0, 0), localKey);
+    posted.batch().read(local, localKey, remote, remoteKey, length);
+    add(Kind.READ, local, localKey, remote, remoteKey, length, 0, 0);
   }
 
   @Override
@@ -132,22 +158,26 @@ final class SimulatedBatch implements Batch {
 
   @Override
   public void write(long local, int localKey, long remote, int remoteKey, int length) {
-    add(new Work(Kind.WRITE, local, remote, remoteKey, length, 0, 0), localKey);
+    posted.batch().write(local, localKey, remote, remoteKey, length);
+    add(Kind.WRITE, local, localKey, remote, remoteKey, length, 0, 0);
   }
 
   @Override
   public void writePart(long local, int localKey, long remote, int remoteKey, int length) {
-    write(local, localKey, remote, remoteKey, length);
+    posted.batch().writePart(local, localKey, remote, remoteKey, length);
+    add(Kind.WRITE, local, localKey, remote, remoteKey, length, 0, 0);
   }
 
   @Override
   public void compareAndSwap(
       long local, int localKey, long remote, int remoteKey, long expected, long value) {
-    add(new Work(Kind.SWAP, local, remote, remoteKey, Long.BYTES, expected, value), localKey);
+    posted.batch().compareAndSwap(local, localKey, remote, remoteKey, expected, value);
+    add(Kind.SWAP, local, localKey, remote, remoteKey, Long.BYTES, expected, value);
   }
 
   @Override
   public void fetchAndAdd(long local, int localKey, long remote, int remoteKey, long delta) {
-    add(new Work(Kind.ADD, local, remote, remoteKey, Long.BYTES, 0, delta), localKey);
+    posted.batch().fetchAndAdd(local, localKey, remote, remoteKey, delta);
+    add(Kind.ADD, local, localKey, remote, remoteKey, Long.BYTES, 0, delta);
   }
 }

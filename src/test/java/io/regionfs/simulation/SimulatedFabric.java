@@ -24,7 +24,12 @@ final class SimulatedFabric implements Fabric {
   /**
    * @param worksAlone whether it serves peers while its process is stopped, as a card does
    */
-  record Device(Atomics atomics, boolean worksAlone) {}
+  record Device(Atomics atomics, boolean worksAlone) {
+    /** Whether it differs from the software device. */
+    boolean isCard() {
+      return worksAlone || atomics != Atomics.GLOBAL;
+    }
+  }
 
   /**
    * What a node may register for files.
@@ -189,7 +194,7 @@ final class SimulatedFabric implements Fabric {
     return new DeviceLimits(
         "simulated",
         0,
-        "TCP",
+        device.isCard() ? "InfiniBand" : DeviceLimits.TCP,
         device.atomics,
         1 << 20,
         MAX_REGISTRATION_BYTES,

@@ -316,13 +316,15 @@ public final class MemoryBatch {
 
   /** Hands the device a mark for each change. It covers the operations that were posted. */
   void postMarks(Cards cards, Pace pace, Duration deadline) throws TransferException {
+    boolean followsMark = false;
     for (int i = 0; i < size; i++) {
       if (changes(i) && length(i) > 0) {
         if (device.size() >= Batch.MAX_OPERATIONS - 1) {
           execute(pace, deadline);
           clearDevice();
         }
-        work.mark(cards, offsets[i], ends[i]);
+        work.mark(cards, offsets[i], ends[i], followsMark);
+        followsMark = true;
       }
     }
   }

@@ -149,7 +149,7 @@ final class Transfer implements AutoCloseable {
     if (unmarked != null && !region.mayNeedCards()) {
       Cards cards = region.cards();
       if (cards != null) {
-        work.mark(cards, unmarked.from(), unmarked.to());
+        work.mark(cards, unmarked.from(), unmarked.to(), false);
       }
       unmarked = null;
     }

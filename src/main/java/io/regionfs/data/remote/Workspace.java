@@ -15,11 +15,21 @@ import java.nio.ByteBuffer;
 record Workspace(Batch batch, long address, long marks, int key, ByteBuffer owner) {
   static final int BYTES = 128;
 
-  /** Adds one write to the batch, which sets the cards of a range that is not empty. */
-  void mark(Cards cards, long from, long to) {
+  /**
+   * Adds one write to the batch, which sets the cards of a range that is not empty.
+   *
+   * @param followsMark whether the operation before is a mark too. Marks follow their data, but
+   *     need no order among themselves
+   */
+  void mark(Cards cards, long from, long to, boolean followsMark) {
     int count = Cards.at(to - 1) - Cards.at(from) + 1;
     boolean fits = count <= Cards.MOST_AT_ONCE;
     long first = cards.address() + (fits ? Cards.at(from) : Cards.ANY);
-    batch.write(marks, key, first, cards.key(), fits ? count : 1);
+    int length = fits ? count : 1;
+    if (followsMark) {
+      batch.writePart(marks, key, first, cards.key(), length);
+    } else {
+      batch.write(marks, key, first, cards.key(), length);
+    }
   }
 }

@@ -1,7 +1,9 @@
 package io.regionfs.verbs.disni;
 
 import com.ibm.disni.verbs.IbvSendWR;
+import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Batch;
+import io.regionfs.verbs.DeviceLimits;
 import io.regionfs.verbs.TransferException.Reason;
 import org.jspecify.annotations.Nullable;
 
@@ -15,16 +17,18 @@ import org.jspecify.annotations.Nullable;
  * <ul>
  *   <li>On all transports, a write or atomic may overtake an earlier read or atomic. So it is
  *       fenced: the device starts it when those are complete.
- *   <li>On iWARP, the peer may place writes in any order, and a write completes before it is placed
- *       (RFC 5040, 5.5). But the peer answers a read only after all earlier writes are placed. So a
- *       read of one byte follows each write that another write follows, and the write that ends a
- *       batch. The fence makes the next write wait for that read.
+ *   <li>Only the software device places writes in order. On iWARP (RFC 5040, 5.5), and on
+ *       InfiniBand and RoCE with adaptive routing, the peer places packets as they arrive. But it
+ *       executes a read or an atomic only after all earlier writes are placed. So a read of one
+ *       byte separates two writes, and the fence makes the second one wait for that read.
+ *   <li>On iWARP, a write completes before it is placed. So such a read also follows the write that
+ *       ends a batch.
  * </ul>
  */
 final class DisniBatch implements Batch {
   private static final int SHAPE_BITS = 2;
 
-  /** Most work requests of a batch: on iWARP, a read may follow each operation. */
+  /** Most work requests of a batch: a read may follow each operation. */
   static final int CAPACITY = 2 * MAX_OPERATIONS;
 
   /** A byte of local registered memory that receives the reads behind writes. Nobody reads it. */
@@ -72,8 +76,9 @@ final class DisniBatch implements Batch {
   boolean wasInterrupted;
 
   private final boolean hasAtomics;
-  private final @Nullable Sink sink;
-  private final boolean reordersWrites;
+  private final Sink sink;
+  private final boolean separatesWrites;
+  private final boolean flushesWrites;
   private int operations;
   private int requests;
   private long shape;
@@ -81,13 +86,13 @@ final class DisniBatch implements Batch {
   private boolean isReadBehind;
 
   /**
-   * @param hasAtomics whether the device that carries out the batch has atomics
-   * @param sink null if no read has to follow the write that ends a batch
-   * @param reordersWrites whether one has to be between two writes, too
+   * @param limits of the device that carries out the batch
+   * @param flushesWrites whether a read has to follow the write that ends a batch
    */
-  DisniBatch(boolean hasAtomics, @Nullable Sink sink, boolean reordersWrites) {
-    this.reordersWrites = reordersWrites;
-    this.hasAtomics = hasAtomics;
+  DisniBatch(DeviceLimits limits, Sink sink, boolean flushesWrites) {
+    this.hasAtomics = limits.atomics() != Atomics.NONE;
+    this.separatesWrites = !limits.keepsWritesInOrder();
+    this.flushesWrites = flushesWrites;
     this.sink = sink;
   }
 
@@ -140,7 +145,7 @@ final class DisniBatch implements Batch {
    * Called before the batch is posted. Afterwards, it completes only when its writes are placed.
    */
   void seal() {
-    isReadBehind = readBehindWrite();
+    isReadBehind = flushesWrites && readBehindWrite();
   }
 
   /** Undoes {@link #seal}, so that more operations can be added. */
@@ -155,7 +160,7 @@ final class DisniBatch implements Batch {
   /** Returns whether the read was needed. Memory that peers may write, they may also read. */
   private boolean readBehindWrite() {
     int last = requests - 1;
-    if (sink == null || last < 0 || opcode[last] != IbvSendWR.IBV_WR_RDMA_WRITE) {
+    if (last < 0 || opcode[last] != IbvSendWR.IBV_WR_RDMA_WRITE) {
       return false;
     }
     put(
@@ -173,7 +178,7 @@ final class DisniBatch implements Batch {
       long localAddress, int localKey, long remoteAddress, int remoteKey, int length) {
     requirePositive(length);
     requireRoom();
-    var _ = reordersWrites && readBehindWrite();
+    var _ = separatesWrites && readBehindWrite();
     writePart(localAddress, localKey, remoteAddress, remoteKey, length);
   }
 

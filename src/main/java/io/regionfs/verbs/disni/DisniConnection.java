@@ -5,7 +5,6 @@ import com.ibm.disni.verbs.RdmaCmEvent;
 import com.ibm.disni.verbs.RdmaCmEvent.EventType;
 import com.ibm.disni.verbs.RdmaCmId;
 import com.ibm.disni.verbs.RdmaEventChannel;
-import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Batch;
 import io.regionfs.verbs.Connection;
 import io.regionfs.verbs.TransferException;
@@ -115,7 +114,7 @@ final class DisniConnection implements Connection {
     this.peer = peer;
     this.introduction = introduction;
     this.ticket = acceptance.ticket();
-    this.heartbeat = Heartbeat.of(fabric.heartbeats(), acceptance, fabric.pulse());
+    this.heartbeat = Heartbeat.of(fabric, acceptance);
     this.events = events;
     this.id = id;
     this.completions = completions;
@@ -131,10 +130,7 @@ final class DisniConnection implements Connection {
 
   @Override
   public Batch newBatch() {
-    return new DisniBatch(
-        fabric.limits().atomics() != Atomics.NONE,
-        fabric.flushesWrites() ? fabric.heartbeats().sink() : null,
-        fabric.limits().isIwarp());
+    return new DisniBatch(fabric.limits(), fabric.heartbeats().sink(), fabric.flushesWrites());
   }
 
   @Override

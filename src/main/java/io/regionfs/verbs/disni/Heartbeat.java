@@ -9,17 +9,18 @@ import io.regionfs.posix.Memory;
  * that takes completions off the queue completes it, as it does other batches.
  */
 final class Heartbeat {
-  private final DisniBatch batch = new DisniBatch(false, null, false);
+  private final DisniBatch batch;
   private final HeartbeatTable table;
   private final long words;
   private final HeartbeatTimes times;
   private long count;
   private volatile long sentNanos;
 
-  private Heartbeat(HeartbeatTable table, long words, AcceptData pulse, HeartbeatTimes times) {
-    this.table = table;
+  private Heartbeat(DisniFabric fabric, long words, AcceptData pulse) {
+    this.table = fabric.heartbeats();
     this.words = words;
-    this.times = times;
+    this.times = fabric.pulse();
+    batch = new DisniBatch(fabric.limits(), table.sink(), false);
     sentNanos = System.nanoTime();
     long remote = pulse.pulseAddress();
     int key = table.localKey();
@@ -31,9 +32,9 @@ final class Heartbeat {
    * Makes the heartbeat of a connection. It is never sent if the table has no free slot or the peer
    * has no pulse for this connection.
    */
-  static Heartbeat of(HeartbeatTable table, AcceptData pulse, HeartbeatTimes times) {
-    long words = pulse.pulseAddress() == 0 ? 0 : table.take();
-    return new Heartbeat(table, words, pulse, times);
+  static Heartbeat of(DisniFabric fabric, AcceptData pulse) {
+    long words = pulse.pulseAddress() == 0 ? 0 : fabric.heartbeats().take();
+    return new Heartbeat(fabric, words, pulse);
   }
 
   DisniBatch batch() {

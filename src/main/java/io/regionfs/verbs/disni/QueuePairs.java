@@ -27,8 +27,9 @@ final class QueuePairs {
    * @throws IOException if the device is too small for it
    */
   static void requireRoom(DeviceLimits limits) throws IOException {
+    int requests = limits.keepsWritesInOrder() ? Batch.MAX_OPERATIONS : DisniBatch.CAPACITY;
     // On iWARP, NativeSendQueue may split each request in two.
-    if (depth(limits) < (limits.isIwarp() ? 2 * DisniBatch.CAPACITY : Batch.MAX_OPERATIONS)) {
+    if (depth(limits) < (limits.isIwarp() ? 2 * requests : requests)) {
       throw new IOException(
           "device "
               + limits.device()

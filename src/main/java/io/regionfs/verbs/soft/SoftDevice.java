@@ -8,6 +8,7 @@ import com.ibm.disni.verbs.RdmaProvider;
 import io.regionfs.posix.Memory;
 import io.regionfs.threads.DaemonThreads;
 import io.regionfs.verbs.Atomics;
+import io.regionfs.verbs.DeviceLimits;
 import java.io.IOException;
 import java.nio.ByteOrder;
 import java.util.Objects;
@@ -100,7 +101,7 @@ public class SoftDevice {
   }
 
   public String transport() {
-    return "TCP";
+    return DeviceLimits.TCP;
   }
 
   public Atomics atomics() {
@@ -132,6 +133,11 @@ public class SoftDevice {
         new SoftRegistration(
             (SoftProtectionDomain) domain, address, deviceAddress, length, access, null);
     return Objects.requireNonNull(made.execute().getMr());
+  }
+
+  /** The requests of a chain, in the order in which they travel. */
+  SoftPostSend.Work[] route(SoftPostSend.Work[] chain) throws IOException {
+    return chain;
   }
 
   /** Carries out an atomic operation. Returns the old value. */

@@ -31,7 +31,7 @@ final class SoftPostSend extends SVCPostSend {
 
   @Override
   public SVCPostSend execute() throws IOException {
-    pair.postSend(works);
+    pair.postSend(pair.device().route(works));
     return this;
   }
 

@@ -1,9 +1,13 @@
 package io.regionfs.verbs.soft;
 
 import com.ibm.disni.verbs.IbvMr;
+import com.ibm.disni.verbs.IbvSendWR;
+import com.ibm.disni.verbs.IbvSge;
 import io.regionfs.posix.Memory;
 import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.DeviceLimits;
+import io.regionfs.verbs.soft.SoftPostSend.Work;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;
 
@@ -76,6 +80,43 @@ public final class Devices {
     @Override
     public Atomics atomics() {
       return atomics;
+    }
+
+    @Override
+    public String transport() {
+      return "InfiniBand";
+    }
+
+    /** As adaptive routing may: WRITEs that follow each other arrive in reverse. */
+    @Override
+    Work[] route(Work[] chain) throws IOException {
+      Work[] routed = chain.clone();
+      for (int first = 0, end; first < chain.length; first = end + 1) {
+        end = first;
+        while (end < chain.length && chain[end].getOpcode() == IbvSendWR.IBV_WR_RDMA_WRITE) {
+          end++;
+        }
+        for (int i = first; i < end && end - first > 1; i++) {
+          routed[i] = inPlaceOf(chain[i], chain[first + end - 1 - i]);
+        }
+      }
+      return routed;
+    }
+
+    /** Fences and completions keep their places in the queue. */
+    private static Work inPlaceOf(Work place, Work write) throws IOException {
+      IbvSendWR request = new IbvSendWR();
+      request.setOpcode(IbvSendWR.IBV_WR_RDMA_WRITE);
+      request.setWr_id(place.getWr_id());
+      request.setSend_flags(
+          (place.getSend_flags() & ~IbvSendWR.IBV_SEND_INLINE)
+              | (write.getSend_flags() & IbvSendWR.IBV_SEND_INLINE));
+      request.getRdma().setRemote_addr(write.remoteAddress());
+      request.getRdma().setRkey(write.remoteKey());
+      for (int i = 0; i < write.getNum_sge(); i++) {
+        request.getSg_list().add((IbvSge) write.getSgeMod(i));
+      }
+      return new Work(request);
     }
 
     /** A processor's change between the two steps is lost. The pause makes that likely. */
