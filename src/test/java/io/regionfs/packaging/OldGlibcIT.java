@@ -3,6 +3,16 @@ package io.regionfs.packaging;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
+import com.tngtech.archunit.core.domain.JavaClass;
+import com.tngtech.archunit.core.domain.JavaClasses;
+import com.tngtech.archunit.core.domain.ReferencedClassObject;
+import com.tngtech.archunit.core.importer.ClassFileImporter;
+import com.tngtech.archunit.core.importer.ImportOption;
+import io.regionfs.fuse.LibFuse2;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.Md5;
+import io.regionfs.posix.processes.SpawnedProcess;
 import io.regionfs.testing.GlibcSymbols;
 import io.regionfs.testing.cluster.Shell;
 import java.lang.reflect.Method;
@@ -12,18 +22,43 @@ import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
+import jnr.ffi.LibraryLoader;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /** RegionFS needs nothing that glibc 2.28 lacks. {@link PackagedRuntimeIT} checks the package. */
 class OldGlibcIT {
+  /**
+   * All interfaces of classes that load a library with jnr-ffi, except those of other libraries.
+   */
+  static List<Class<?>> bindings() {
+    JavaClasses product =
+        new ClassFileImporter()
+            .withImportOption(new ImportOption.DoNotIncludeTests())
+            .importPackages("io.regionfs");
+    List<Class<?>> found = new ArrayList<>();
+    for (JavaClass loading : product) {
+      if (loading.getMethodCallsFromSelf().stream()
+          .anyMatch(call -> call.getTargetOwner().isEquivalentTo(LibraryLoader.class))) {
+        loading.getReferencedClassObjects().stream()
+            .map(ReferencedClassObject::getValue)
+            .filter(JavaClass::isInterface)
+            .forEach(binding -> found.add(binding.reflect()));
+      }
+    }
+    assertThat(found).contains(LibC.class, FilesAt.Calls.class, SpawnedProcess.Calls.class);
+    found.removeAll(List.of(LibFuse2.class, Md5.LibCrypto.class));
+    return found;
+  }
+
   @ParameterizedTest
-  @ValueSource(strings = {"io.regionfs.posix.LibC", "io.regionfs.posix.FilesAt$Calls"})
+  @MethodSource("bindings")
   void javaBindsOnlyOldFunctions(Class<?> binding) throws Exception {
     String mapping =
         Files.readAllLines(Path.of("/proc/self/maps")).stream()
@@ -31,7 +66,9 @@ class OldGlibcIT {
             .findFirst()
             .orElseThrow();
     Set<String> old = GlibcSymbols.oldNamesIn(Path.of(mapping.substring(mapping.indexOf('/'))));
-    assertThat(old.contains("gettid")).as("gettid, of glibc 2.30").isFalse();
+    assertThat(Stream.of("gettid", "fstat", "pthread_kill", "timer_create", "dlopen", "openpty"))
+        .as("glibc 2.28 has these not at all, under other names, or in other libraries")
+        .noneMatch(old::contains);
     assertThat(binding.getMethods())
         .filteredOn(method -> Modifier.isAbstract(method.getModifiers()))
         .extracting(Method::getName)

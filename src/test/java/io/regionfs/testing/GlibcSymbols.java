@@ -31,12 +31,19 @@ public final class GlibcSymbols {
         .toList();
   }
 
-  /** The names in a newer libc that the oldest one has too. */
+  /**
+   * Names in a newer libc that the oldest libc.so.6 has too. A name that also has a new version is
+   * left out: it may have moved there from libpthread, librt, libdl or libutil, with its old
+   * version.
+   */
   public static Set<String> oldNamesIn(Path libc) throws IOException, InterruptedException {
-    return symbols(libc).stream()
-        .filter(symbol -> !isUndefined(symbol) && isOld(symbol))
-        .map(symbol -> symbol.group(2))
-        .collect(Collectors.toSet());
+    Map<String, Boolean> old =
+        symbols(libc).stream()
+            .filter(symbol -> !isUndefined(symbol))
+            .collect(
+                Collectors.toMap(
+                    symbol -> symbol.group(2), GlibcSymbols::isOld, Boolean::logicalAnd));
+    return old.keySet().stream().filter(old::get).collect(Collectors.toSet());
   }
 
   private static boolean isUndefined(MatchResult symbol) {

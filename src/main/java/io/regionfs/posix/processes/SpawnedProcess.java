@@ -46,8 +46,6 @@ public record SpawnedProcess(int pid, CompletableFuture<Integer> exitCode) {
 
     int posix_spawn_file_actions_addclose(long actions, int descriptor);
 
-    int posix_spawn_file_actions_addchdir_np(long actions, String directory);
-
     int posix_spawn_file_actions_destroy(long actions);
 
     int posix_spawnattr_init(long attributes);
@@ -83,8 +81,10 @@ public record SpawnedProcess(int pid, CompletableFuture<Integer> exitCode) {
    */
   public static SpawnedProcess start(
       List<String> command, Inheritance inherited, Optional<Path> directory) throws IOException {
-    List<String> words =
-        new ArrayList<>(List.of("prlimit", "--nofile=" + inherited.openFiles() + ":", "--"));
+    List<String> words = new ArrayList<>();
+    // posix_spawn(3) of glibc 2.28 cannot change the directory.
+    directory.ifPresent(path -> words.addAll(List.of("env", "--chdir=" + NativeText.of(path))));
+    words.addAll(List.of(prlimit(), "--nofile=" + inherited.openFiles() + ":", "--"));
     words.addAll(NativeText.ofLastArguments(command));
     Set<Integer> closed = othersThan(inherited.descriptors());
     long[] arguments = strings(words);
@@ -93,7 +93,6 @@ public record SpawnedProcess(int pid, CompletableFuture<Integer> exitCode) {
     long attributes = actions + STRUCT_BYTES;
     CALLS.posix_spawn_file_actions_init(actions);
     closed.forEach(descriptor -> CALLS.posix_spawn_file_actions_addclose(actions, descriptor));
-    directory.ifPresent(path -> CALLS.posix_spawn_file_actions_addchdir_np(actions, "" + path));
     CALLS.posix_spawnattr_init(attributes);
     CALLS.posix_spawnattr_setflags(attributes, SETSIGDEF_AND_SETSIGMASK);
     CALLS.posix_spawnattr_setsigmask(attributes, struct(inherited.blocked()));
@@ -112,12 +111,25 @@ public record SpawnedProcess(int pid, CompletableFuture<Integer> exitCode) {
         .filter(address -> address != 0)
         .forEach(Memory::free);
     if (error != 0) {
-      throw new IOException("cannot start prlimit (errno " + error + "): install util-linux");
+      throw new IOException(
+          "cannot start %s (errno %d): install util-linux and coreutils"
+              .formatted(words.get(0), error));
     }
     return new SpawnedProcess(
         pid[0],
         CompletableFuture.supplyAsync(
             () -> collect(pid[0]), task -> DaemonThreads.start(task, "child")));
+  }
+
+  /** By this process's PATH. env(1) would search the child's, which may lack it. */
+  private static String prlimit() throws IOException {
+    return Stream.of(System.getenv().getOrDefault("PATH", "").split(":", -1))
+        .filter(directory -> directory.startsWith("/") && !directory.contains("="))
+        .map(directory -> Path.of(directory, "prlimit"))
+        .filter(Files::isExecutable)
+        .map(NativeText::of)
+        .findFirst()
+        .orElseThrow(() -> new IOException("cannot find prlimit: install util-linux"));
   }
 
   private static Set<Integer> othersThan(Set<Integer> kept) throws IOException {
