@@ -62,8 +62,14 @@ public final class Bucket implements ReadableBucket {
 
   /** Makes no request yet. */
   public Bucket(BucketAddress address, Endpoint endpoint, AccessKeys.Source keys) {
+    this(address, endpoint, keys, new WaitNotices(line -> {}));
+  }
+
+  /** The same, for a user who waits for the requests. */
+  public Bucket(
+      BucketAddress address, Endpoint endpoint, AccessKeys.Source keys, WaitNotices notices) {
     this.address = address;
-    this.requests = new Requests(address, endpoint, keys);
+    this.requests = new Requests(address, endpoint, keys, notices);
     this.transfers = DaemonThreads.pool(TRANSFER_THREADS, "bucket-transfer");
     this.buffers = PartBuffers.ofProcess();
     this.ahead = RangesAhead.ofProcess();

@@ -39,6 +39,9 @@ final class Call<T> implements AutoCloseable {
     int doubtful;
     @Nullable Long sinceNanos;
     int pauses;
+
+    /** When its first attempt last moved a byte; null while that one runs. */
+    @Nullable Long stuckNanos;
   }
 
   Call(Requests requests, Requests.Request<T> request, Failures failures, Patience patience) {
@@ -81,7 +84,9 @@ final class Call<T> implements AutoCloseable {
       requests.onAnswer(current.longestSilenceNanos);
       return request.checked(result);
     } catch (TimeoutException e) {
-      if (current.measureSilence() >= silenceNanos) {
+      long silence = current.measureSilence();
+      tellSilence(current, silence);
+      if (silence >= silenceNanos) {
         onSilence(current);
       }
     } catch (ExecutionException | BucketException e) {
@@ -90,12 +95,28 @@ final class Call<T> implements AutoCloseable {
     return null;
   }
 
+  private void tellSilence(Attempt current, long silence) {
+    // An attempt that has moved bytes may well succeed.
+    long nanos = current.hasMoved() ? silence : stuckFor(current);
+    if (nanos >= 2 * requests.usualSilenceNanos()) {
+      requests.notices().onWaiting(nanos, () -> "" + silenceOf(nanos).getMessage());
+    }
+  }
+
+  private long stuckFor(Attempt current) {
+    return System.nanoTime() - (streak.stuckNanos != null ? streak.stuckNanos : current.movedNanos);
+  }
+
+  private BucketException silenceOf(long nanos) {
+    long seconds = TimeUnit.NANOSECONDS.toSeconds(nanos);
+    return failures.of(new TimeoutException("silent for " + seconds + " s"));
+  }
+
   private void onSilence(Attempt silent) throws BucketException {
     requests.connections().onFailure(silent.way);
     boolean advanced = abandon(silent);
     if (!advanced && ++streak.silent >= patience.silentAttempts()) {
-      long seconds = TimeUnit.NANOSECONDS.toSeconds(silenceNanos);
-      throw failures.of(new TimeoutException("silent for " + seconds + " s"));
+      throw silenceOf(silenceNanos);
     }
     if (!advanced || silenceNanos < LONG_STALL_NANOS) {
       silenceNanos *= 2;
@@ -117,6 +138,7 @@ final class Call<T> implements AutoCloseable {
     if (!repeats) {
       throw failure;
     }
+    requests.notices().onWaiting(stuckFor(failed), () -> "" + failure.getMessage());
     BACKOFF.sleepWithJitter(SystemEnvironment.ofProcess(), ++streak.pauses);
   }
 
@@ -127,7 +149,9 @@ final class Call<T> implements AutoCloseable {
       streak = new Streak();
       return true;
     }
-
+    if (streak.stuckNanos == null) {
+      streak.stuckNanos = failed.movedNanos;
+    }
     return false;
   }
 
@@ -146,9 +170,14 @@ final class Call<T> implements AutoCloseable {
     private final long keptBefore = request.keptBytes();
     private final AtomicLong received = new AtomicLong();
     private final CompletableFuture<T> answer = requests.send(request, received);
-    private long progress = request.progress();
+    private final long progressBefore = request.progress();
+    private long progress = progressBefore;
     private long movedNanos = System.nanoTime();
     private long longestSilenceNanos;
+
+    boolean hasMoved() {
+      return progress != progressBefore;
+    }
 
     /** Returns for how many nanoseconds no byte has moved. */
     long measureSilence() {

@@ -46,6 +46,7 @@ final class Requests implements AutoCloseable {
   private final Connections connections = new Connections();
   private final Transport transport;
   private final S3AsyncClient client;
+  private final WaitNotices notices;
   private final AtomicLong usualSilenceNanos = new AtomicLong();
 
   /** A request that can be sent several times. */
@@ -94,7 +95,8 @@ final class Requests implements AutoCloseable {
   }
 
   /** Sets all that the SDK would take from this process's profile or from instance metadata. */
-  Requests(BucketAddress address, Endpoint endpoint, AccessKeys.Source keys) {
+  Requests(BucketAddress address, Endpoint endpoint, AccessKeys.Source keys, WaitNotices notices) {
+    this.notices = notices;
     this.address = address;
     this.endpoint = endpoint;
     this.transport = new Transport(endpoint, connections);
@@ -191,6 +193,10 @@ final class Requests implements AutoCloseable {
   /** The longest silence of the last successful attempts. */
   long usualSilenceNanos() {
     return usualSilenceNanos.get();
+  }
+
+  WaitNotices notices() {
+    return notices;
   }
 
   Connections connections() {

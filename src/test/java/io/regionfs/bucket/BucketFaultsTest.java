@@ -20,6 +20,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
@@ -93,6 +94,45 @@ class BucketFaultsTest {
         .hasMessageNotContaining("hidden")
         .hasNoCause();
     assertThat(into.position()).isZero();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "true,false,silent for",
+    "true,true,silent for",
+    "false,false,SlowDown",
+    "false,true,SlowDown"
+  })
+  void theUserHearsOfARequestThatGetsNowhere(boolean isSilent, boolean uploads, String cause)
+      throws IOException {
+    List<String> lines = new CopyOnWriteArrayList<>();
+    CountDownLatch told = new CountDownLatch(2);
+    server.rule =
+        call -> {
+          if (isSilent) {
+            told.await();
+          }
+          return told.getCount() > 0 && server.refuse(call, 503, "SlowDown");
+        };
+    WaitNotices notices =
+        new WaitNotices(
+            line -> {
+              lines.add(line);
+              told.countDown();
+            },
+            Duration.ofMillis(300));
+    try (Bucket watched =
+        new Bucket(bucket.address(), server.endpoint(), () -> AccessKeys.NONE, notices)) {
+      if (uploads) {
+        watched.put("a", ByteBuffer.wrap(bytes));
+      } else {
+        assertRead(watched);
+      }
+    }
+    assertThat(lines)
+        .hasSizeGreaterThan(1)
+        .allMatch(line -> line.startsWith("still trying s3://data/a: "))
+        .anyMatch(line -> line.contains(cause));
   }
 
   @Test

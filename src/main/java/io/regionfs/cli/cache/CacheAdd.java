@@ -9,11 +9,15 @@ import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.options.BucketOptions;
 import io.regionfs.model.Counts;
 import io.regionfs.posix.TerminalText;
+import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -58,15 +62,17 @@ record CacheAdd(
     boolean keeps =
         keepLinks || !CacheDirectory.admitsOtherUsers(MountedPath.ofDirectory(inMount).path());
     CacheDirectory cache =
-        begin(inode ->
-            new CacheMessages.Add(
-                inode,
-                origin.toString(),
-                user,
-                share ? true : null,
-                null,
-                keeps ? true : null,
-                originInode));
+        begin(
+            origin.toString(),
+            inode ->
+                new CacheMessages.Add(
+                    inode,
+                    origin.toString(),
+                    user,
+                    share ? true : null,
+                    null,
+                    keeps ? true : null,
+                    originInode));
     CacheRefresh refresh = new CacheRefresh(importer, cache.top());
     CacheMessages.Import done = refresh.await();
     String cure = done.commonParent() == null ? "" : ": " + cure(origin, done.commonParent());
@@ -107,8 +113,11 @@ record CacheAdd(
     AccessKeys keys = access.keys().current();
     var bucket = new CacheMessages.BucketAccess(access.endpoint(), keys, access.anyRegion());
     CacheDirectory cache =
-        begin(inode ->
-            new CacheMessages.Add(inode, address.toString(), null, share ? true : null, bucket));
+        begin(
+            address + " at " + access.endpoint(),
+            inode ->
+                new CacheMessages.Add(
+                    inode, address.toString(), null, share ? true : null, bucket));
     if (!keys.equals(AccessKeys.NONE)) {
       CacheLogin login = new CacheLogin(options.profile(), !keys.signs());
       if (importer.ownsCluster()) {
@@ -130,8 +139,20 @@ record CacheAdd(
     return refresh.report(done, false);
   }
 
-  private CacheDirectory begin(LongFunction<CacheMessages.Add> request) throws IOException {
-    CacheDirectory cache = CacheDirectory.begin(directory, request);
+  /** The daemon answers only when it has reached the origin, or has given up. */
+  private CacheDirectory begin(String origin, LongFunction<CacheMessages.Add> request)
+      throws IOException {
+    CacheDirectory cache;
+    long seconds = CacheRefresh.SILENCE.toSeconds();
+    try (ScheduledThreadPoolExecutor timer = DaemonThreads.timer("origin-wait")) {
+      Future<?> _ =
+          timer.scheduleWithFixedDelay(
+              () -> warn(TerminalText.escape("waiting for " + origin)),
+              seconds,
+              seconds,
+              TimeUnit.SECONDS);
+      cache = CacheDirectory.begin(directory, request);
+    }
     try {
       cache.addOptions(excluded, writable, immutable);
     } catch (CommandException e) {
@@ -147,5 +168,6 @@ record CacheAdd(
 
   private void warn(String text) {
     importer.err().println(text);
+    importer.err().flush();
   }
 }

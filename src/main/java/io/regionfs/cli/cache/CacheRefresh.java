@@ -15,7 +15,7 @@ import java.time.Duration;
 /** Has a host import the tree of a cache, shows how far it is, and reports the result. */
 record CacheRefresh(Importer importer, MountedPath top) {
   private static final Backoff BACKOFF = Backoff.ofMillis(10, 250);
-  private static final Duration SILENCE = Duration.ofSeconds(10);
+  static final Duration SILENCE = Duration.ofSeconds(10);
 
   /**
    * @param changes whether to say what has changed

@@ -7,10 +7,12 @@ import io.regionfs.bucket.BucketException;
 import io.regionfs.bucket.Endpoint;
 import io.regionfs.bucket.ReadableBucket;
 import io.regionfs.bucket.UserProfile;
+import io.regionfs.bucket.WaitNotices;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
@@ -92,17 +94,24 @@ public class BucketOptions {
     return false;
   }
 
-  /** A client with the credentials of this process's user, which it renews. */
-  public Bucket open(BucketAddress address) throws BucketException {
+  /**
+   * A client with the credentials of this process's user, which it renews.
+   *
+   * @param warnings gets a line now and then, while the bucket does not answer
+   */
+  public Bucket open(BucketAddress address, Consumer<String> warnings) throws BucketException {
     Access access = resolve();
     var _ = access.keys.current();
-    return new Bucket(
-        address, access.anyRegion ? located(address, access) : access.endpoint, access.keys);
+    WaitNotices notices = new WaitNotices(warnings);
+    Endpoint endpoint = access.anyRegion ? located(address, access, notices) : access.endpoint;
+    return new Bucket(address, endpoint, access.keys, notices);
   }
 
-  private static Endpoint located(BucketAddress address, Access access) {
+  private static Endpoint located(BucketAddress address, Access access, WaitNotices notices) {
+    ReadableBucket.Clients clients =
+        (at, endpoint, keys) -> new Bucket(at, endpoint, keys, notices);
     try {
-      return ReadableBucket.Clients.S3.probe(address, access.endpoint, access.keys, true);
+      return clients.probe(address, access.endpoint, access.keys, true);
     } catch (IOException e) {
       return access.endpoint; // the caller's requests are more patient, and report the failure
     }

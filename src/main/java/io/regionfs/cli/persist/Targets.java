@@ -3,6 +3,7 @@ package io.regionfs.cli.persist;
 import io.regionfs.admin.CommandException;
 import io.regionfs.bucket.BucketAddress;
 import io.regionfs.cli.options.BucketOptions;
+import io.regionfs.cli.output.Reporters;
 import io.regionfs.model.UserInput;
 import io.regionfs.persist.BucketTarget;
 import io.regionfs.persist.DirectoryTarget;
@@ -11,6 +12,7 @@ import java.io.IOException;
 import java.net.URL;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
@@ -46,11 +48,9 @@ public final class Targets {
       throws IOException {
     try {
       if (BucketAddress.isOne(text)) {
+        Consumer<String> warnings = line -> Reporters.of(command).say(line);
         return new BucketTarget(
-            buckets.open(BucketAddress.parse(text)),
-            buckets.isSingleWriter(),
-            warning ->
-                command.commandLine().getErr().println(command.qualifiedName() + ": " + warning));
+            buckets.open(BucketAddress.parse(text), warnings), buckets.isSingleWriter(), warnings);
       }
       if (isUrl(text)) {
         throw new IllegalArgumentException(
