@@ -66,7 +66,7 @@ struct regionfs_call {
  *   EBADF      a change through a descriptor that cannot write, or a load or wait through one that cannot read
  *   ETIMEDOUT  the deadline has passed; `current` is the last value seen
  *   EINTR      a signal has ended the wait
- *   EAGAIN     too many programs wait on this host; try again
+ *   EAGAIN     too many programs wait on this host, or the wait nears the kernel's limit for FUSE requests; try again
  *   ENOTTY     the file is not in RegionFS, or its mount is older than 0.10.0
  *   EOPNOTSUPP a change of a replicated file, or any call until all hosts have been upgraded to 0.10.0
  *   EPERM      the file was opened sealed or shows a cache's origin, so the wait could never end. In a writable cache, use O_RDWR

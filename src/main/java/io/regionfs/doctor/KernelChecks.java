@@ -1,15 +1,18 @@
 package io.regionfs.doctor;
 
 import io.regionfs.admin.MissingFeature;
+import io.regionfs.posix.FuseTimeout;
 import io.regionfs.posix.HostFeature;
 import io.regionfs.posix.HostFeatures;
 import io.regionfs.posix.KernelRelease;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /** Checks the kernel's release, and which features a mount of this user would lack. */
 record KernelChecks(ExaminedMachine machine) {
   private static final String CHECK = "kernel";
+  private static final String TIMEOUT_CHECK = "fuse timeout";
   private static final KernelRelease OLDEST = new KernelRelease(5, 10);
 
   List<Finding> examine() {
@@ -29,7 +32,29 @@ record KernelChecks(ExaminedMachine machine) {
       }
     }
     findings.add(new RestartCheck(machine, features).examine());
+    requestTimeout().ifPresent(findings::add);
     return List.copyOf(findings);
+  }
+
+  private Optional<Finding> requestTimeout() {
+    FuseTimeout timeout = FuseTimeout.of(machine.root());
+    if (timeout.max() != 0) {
+      return Optional.of(
+          Finding.warn(
+              TIMEOUT_CHECK,
+              ("%s is %d: a wait for a lock, a host or an origin fails before %d s have passed,"
+                      + " and a longer restart aborts the mount")
+                  .formatted(FuseTimeout.MAX, timeout.max(), timeout.longest()),
+              "ask the administrator for 'sysctl " + FuseTimeout.MAX + "=0', and mount again"));
+    }
+    if (timeout.byDefault() != 0) {
+      return Optional.of(
+          Finding.ok(
+              TIMEOUT_CHECK,
+              "%s is %d; mounts ask for %d s instead"
+                  .formatted(FuseTimeout.DEFAULT, timeout.byDefault(), timeout.longest())));
+    }
+    return Optional.empty();
   }
 
   private Finding release(HostFeatures features) {

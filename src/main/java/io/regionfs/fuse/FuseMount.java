@@ -76,7 +76,12 @@ public final class FuseMount implements AutoCloseable {
 
   /** A connection whose INIT has been answered. */
   private record Connection(
-      int fd, String device, HostFeatures features, TransportChoice transport, Runnable close) {}
+      int fd,
+      String device,
+      HostFeatures features,
+      int timeoutSeconds,
+      TransportChoice transport,
+      Runnable close) {}
 
   @SuppressWarnings("MustBeClosedChecker") // each thread closes its buffers
   private FuseMount(
@@ -100,6 +105,9 @@ public final class FuseMount implements AutoCloseable {
           default -> new DeviceChannel(fd);
         };
     this.service = new RequestService(channel, fileSystem, clock, options.squashRoot(), records);
+    if (connection.timeoutSeconds != 0) {
+      service.interrupts().endRequestsWithin(Duration.ofSeconds(connection.timeoutSeconds));
+    }
     service.caches().use(connection.features);
     service
         .caches()
@@ -191,6 +199,7 @@ public final class FuseMount implements AutoCloseable {
                   session.descriptor(),
                   deviceAt(mountPoint),
                   session.agreement().features(),
+                  session.agreement().timeoutSeconds(),
                   transport,
                   session::close),
               fileSystem,
@@ -213,7 +222,8 @@ public final class FuseMount implements AutoCloseable {
               agreed.agreed(),
               agreed.features().has(HostFeature.RESEND),
               agreed.features().has(HostFeature.AWAITS_WRITEBACK),
-              transport.transport() == Transport.SPIN));
+              transport.transport() == Transport.SPIN,
+              agreed.timeoutSeconds()));
       mount.awaitFirstAnswer();
       mount.service.mountedAt(mountPoint);
       mount.handover.guard(mount.device);
@@ -270,6 +280,7 @@ public final class FuseMount implements AutoCloseable {
                 fd,
                 agreed.device(),
                 InitReply.featuresOf(agreed),
+                InitReply.timeoutSecondsOf(agreed),
                 transport,
                 () -> LibC.INSTANCE.close(fd)),
             fileSystem,

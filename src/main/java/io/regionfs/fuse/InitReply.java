@@ -11,6 +11,7 @@ import io.regionfs.fuse.protocol.ReplyLayout.Init;
 import io.regionfs.fuse.protocol.Request;
 import io.regionfs.fuse.protocol.RequestLayout;
 import io.regionfs.fuse.transport.RingRequestSources;
+import io.regionfs.posix.FuseTimeout;
 import io.regionfs.posix.HostFeature;
 import io.regionfs.posix.HostFeatures;
 import io.regionfs.restart.MountRecords;
@@ -83,6 +84,9 @@ final class InitReply {
    */
   private static final long LOCKS = 1L << 1 | 1L << 10;
 
+  /** The answer names the connection's {@link FuseTimeout}, in place of the host's default. */
+  private static final long REQUEST_TIMEOUT = 1L << 42;
+
   /**
    * The features that are always wanted. A write-back cache is not among them, because other hosts
    * change what it caches.
@@ -100,6 +104,7 @@ final class InitReply {
           | MAX_PAGES
           | CACHE_SYMLINKS
           | SETXATTR_EXT
+          | REQUEST_TIMEOUT
           | INIT_EXT;
 
   /** The kernel may use files of this host itself, from Linux 6.9: {@link PassThrough}. */
@@ -124,6 +129,7 @@ final class InitReply {
   private final long needed;
 
   private final int pages;
+  private final int timeoutSeconds = FuseTimeout.ofThisHost().longest();
   private long agreed;
   private HostFeatures features = HostFeatures.ofThisProcess();
 
@@ -180,6 +186,7 @@ final class InitReply {
     out.int16(Init.MAX_PAGES, limited ? Math.min(pages, FIXED_PAGES_LIMIT) : pages);
     out.int32(Init.FLAGS2, (int) (flags >>> 32));
     out.int32(Init.MAX_STACK_DEPTH, (flags & PASSTHROUGH) == 0 ? 0 : STACK_DEPTH);
+    out.int16(Init.REQUEST_TIMEOUT, timeoutSeconds);
     return out.send(Init.END);
   }
 
@@ -200,6 +207,18 @@ final class InitReply {
         .withOffer(HostFeature.DIRECT_MMAP, (agreed.flags() & DIRECT_IO_ALLOW_MMAP) != 0)
         .withOffer(HostFeature.RESEND, agreed.resends())
         .withOffer(HostFeature.AWAITS_WRITEBACK, agreed.awaitsWriteback());
+  }
+
+  /** The same for {@link #timeoutSeconds}. Release 0.10.0 has asked for no timeout. */
+  static int timeoutSecondsOf(MountRecords.Connection agreed) {
+    return (agreed.flags() & REQUEST_TIMEOUT) != 0
+        ? agreed.timeoutSeconds()
+        : FuseTimeout.ofThisHost().unasked();
+  }
+
+  /** The kernel aborts the connection if a request takes longer. 0: never. */
+  int timeoutSeconds() {
+    return timeoutSeconds;
   }
 
   /** The flags that {@link #send} has sent. */

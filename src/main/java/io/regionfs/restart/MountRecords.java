@@ -22,6 +22,7 @@ public final class MountRecords implements AutoCloseable {
   private static final int RESENDS = 1;
   private static final int AWAITS_WRITEBACK = 2;
   private static final int SPINS = 4;
+  private static final int TIMEOUT_SHIFT = 32;
 
   private final Environment environment;
   private final RecordTable table;
@@ -49,9 +50,15 @@ public final class MountRecords implements AutoCloseable {
    * @param awaitsWriteback whether the kernel waits for a page's WRITE requests before it drops the
    *     page
    * @param spins whether the device is polled, and so does not block
+   * @param timeoutSeconds for requests, as the answer to INIT has asked for; 0: none
    */
   public record Connection(
-      String device, long flags, boolean resends, boolean awaitsWriteback, boolean spins) {}
+      String device,
+      long flags,
+      boolean resends,
+      boolean awaitsWriteback,
+      boolean spins,
+      int timeoutSeconds) {}
 
   /** How often another process has taken over: by {@code regionfs restart}, and after a crash. */
   public record Restarts(long planned, long crashes) {}
@@ -199,7 +206,8 @@ public final class MountRecords implements AutoCloseable {
         Header.ABILITIES,
         (connection.resends ? RESENDS : 0)
             | (connection.awaitsWriteback ? AWAITS_WRITEBACK : 0)
-            | (connection.spins ? SPINS : 0));
+            | (connection.spins ? SPINS : 0)
+            | ((long) connection.timeoutSeconds << TIMEOUT_SHIFT));
   }
 
   public Connection connection() {
@@ -209,7 +217,8 @@ public final class MountRecords implements AutoCloseable {
         table.get(Header.INIT_FLAGS),
         (abilities & RESENDS) != 0,
         (abilities & AWAITS_WRITEBACK) != 0,
-        (abilities & SPINS) != 0);
+        (abilities & SPINS) != 0,
+        (int) (abilities >>> TIMEOUT_SHIFT));
   }
 
   /** For how long after the end of the writer the kernel may still use names and attributes. */

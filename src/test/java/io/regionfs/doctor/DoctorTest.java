@@ -65,6 +65,24 @@ class DoctorTest {
         .containsExactly(cure);
   }
 
+  @ParameterizedTest
+  @CsvSource({
+    "120, 30, WARN, fs.fuse.max_request_timeout is 120:",
+    "5, 0, WARN, before 15 s",
+    "0, 30, OK, fs.fuse.default_request_timeout is 30;"
+  })
+  void aTimeoutForRequestsIsNamed(String max, String byDefault, Verdict verdict, String found)
+      throws IOException {
+    assertThat(onLinux("7.3.0", "")).extracting(Finding::check).doesNotContain("fuse timeout");
+    Path settings = Files.createDirectories(directory.resolve("proc/sys/fs/fuse"));
+    Files.writeString(settings.resolve("max_request_timeout"), max + "\n");
+    Files.writeString(settings.resolve("default_request_timeout"), byDefault + "\n");
+    assertThat(onLinux("7.3.0", ""))
+        .filteredOn(finding -> finding.found().contains(found))
+        .extracting(Finding::verdict)
+        .containsExactly(verdict);
+  }
+
   private ExaminedMachine withProcessFile(String name, String text) throws IOException {
     Files.writeString(Files.createDirectories(directory.resolve("proc/self")).resolve(name), text);
     return new ExaminedMachine(directory, 1000, false, Map.of());

@@ -196,11 +196,18 @@ public final class Dispatcher implements AutoCloseable {
 
   private Errno forProgram(Errno errno, Request in) {
     return switch (errno) {
-      // After EINTR the program would repeat what may have been done.
-      case EINTR -> mayHaveChanged(in) ? Errno.EIO : errno;
+      case EINTR -> afterInterrupt(in);
       case EDQUOT -> fileSystem.quotaError();
       default -> errno;
     };
+  }
+
+  private Errno afterInterrupt(Request in) {
+    if (interrupts.isOverdue(in.unique())) {
+      return Errno.ETIMEDOUT;
+    }
+    // After EINTR the program would repeat what may have been done.
+    return mayHaveChanged(in) ? Errno.EIO : Errno.EINTR;
   }
 
   private void serveAgain(

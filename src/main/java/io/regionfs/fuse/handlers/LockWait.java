@@ -51,6 +51,11 @@ final class LockWait implements InterruptibleWait, Runnable {
   }
 
   @Override
+  public boolean isRepeatable() {
+    return false;
+  }
+
+  @Override
   public synchronized void interrupt(Errno errno) {
     interrupted = errno;
     if (thread != null) {

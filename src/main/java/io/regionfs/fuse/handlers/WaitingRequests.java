@@ -93,7 +93,7 @@ final class WaitingRequests {
     /** The next process must find that an add-and-wait has added. */
     final Runnable removeRecord = RequestProgress.of(RequestProgress.Change.WORD).keepRecord();
 
-    /** Null unless a signal or the end of the mount has come. */
+    /** Null unless a signal, the kernel's timeout or the end of the mount has come. */
     volatile @Nullable Errno interruption;
 
     Waiting(WordRequest request, WordCall load, WordFile file, WordWaits.Wait wait, Reply reply) {
@@ -107,6 +107,11 @@ final class WaitingRequests {
     @Override
     public long unique() {
       return reply.unique();
+    }
+
+    @Override
+    public boolean isRepeatable() {
+      return true;
     }
 
     @Override

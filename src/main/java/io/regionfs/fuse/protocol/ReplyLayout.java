@@ -220,6 +220,7 @@ public final class ReplyLayout {
     public static final int MAX_PAGES = TIME_GRANULARITY + 4;
     public static final int FLAGS2 = MAX_PAGES + 2 + 2;
     public static final int MAX_STACK_DEPTH = FLAGS2 + 4;
+    public static final int REQUEST_TIMEOUT = MAX_STACK_DEPTH + 4;
     public static final int END = Header.BYTES + 64;
 
     private Init() {}

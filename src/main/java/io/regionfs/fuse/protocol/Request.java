@@ -95,7 +95,12 @@ public final class Request {
 
   /** Whether an earlier process may have begun this request. */
   public boolean isResent() {
-    return unique() < 0;
+    return isResent(unique());
+  }
+
+  /** The same, for a value of {@link #unique}. */
+  public static boolean isResent(long unique) {
+    return unique < 0;
   }
 
   /** As {@link #unique}, but the same before and after the kernel has sent the request again. */

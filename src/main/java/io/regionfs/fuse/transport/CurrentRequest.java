@@ -17,6 +17,9 @@ public final class CurrentRequest {
   /** The last request whose caller has got a signal. */
   private volatile long signalled = Request.NONE;
 
+  /** The last request that was interrupted for its age. */
+  private volatile long overdue = Request.NONE;
+
   // Written before unique, and read after it.
   private int caller;
   private boolean waitsForLock;
@@ -99,6 +102,20 @@ public final class CurrentRequest {
   long age() {
     long started = since;
     return unique == Request.NONE ? 0 : Math.max(0, System.nanoTime() - started);
+  }
+
+  /** As {@link #interrupt}. Returns false if the request has ended, or was overdue before. */
+  synchronized boolean interruptAsOverdue(long request) {
+    if (unique != request || request == Request.NONE || overdue == request) {
+      return false;
+    }
+    overdue = request;
+    interrupt(request);
+    return true;
+  }
+
+  boolean isOverdue(long request) {
+    return overdue == request;
   }
 
   /** Interrupts the thread if it still serves this request. */

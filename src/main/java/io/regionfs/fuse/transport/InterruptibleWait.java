@@ -7,6 +7,9 @@ public interface InterruptibleWait {
   /** The kernel's number for the request. */
   long unique();
 
+  /** Whether its program waits again after EAGAIN. */
+  boolean isRepeatable();
+
   /** Ends the waiting with this error. May be called by any thread. */
   void interrupt(Errno errno);
 }

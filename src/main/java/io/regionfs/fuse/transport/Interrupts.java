@@ -44,8 +44,23 @@ public final class Interrupts {
 
   private final ScheduledExecutorService clock;
   private final List<CurrentRequest> threads = new CopyOnWriteArrayList<>();
-  private final Map<Long, InterruptibleWait> waits = new ConcurrentHashMap<>();
+  private final Map<Long, Waiting> waits = new ConcurrentHashMap<>();
   private final OriginReads originReads;
+
+  private static final class Waiting {
+    final InterruptibleWait request;
+
+    /** When its thread began the request. */
+    final long sinceNanos;
+
+    /** A second interrupt would disturb its cancellation. Used only by the clock's thread. */
+    boolean isOverdue;
+
+    Waiting(InterruptibleWait request, long sinceNanos) {
+      this.request = request;
+      this.sinceNanos = sinceNanos;
+    }
+  }
 
   /**
    * @param clock the caller closes it
@@ -62,6 +77,27 @@ public final class Interrupts {
   /** These are interrupted without a signal. */
   public OriginReads originReads() {
     return originReads;
+  }
+
+  /** So are {@link OverdueRequests}, from now on. */
+  public void endRequestsWithin(Duration timeout) {
+    OverdueRequests overdue = new OverdueRequests(timeout);
+    long period = overdue.period().toNanos();
+    Future<?> _ =
+        clock.scheduleWithFixedDelay(() -> check(overdue), period, period, TimeUnit.NANOSECONDS);
+  }
+
+  private void check(OverdueRequests overdue) {
+    threads.forEach(overdue::check);
+    long now = System.nanoTime();
+    for (Waiting wait : waits.values()) {
+      wait.isOverdue = wait.isOverdue || overdue.tryEnd(wait.request, now - wait.sinceNanos);
+    }
+  }
+
+  /** Whether the thread of this request was interrupted for the request's age. */
+  public boolean isOverdue(long request) {
+    return threads.stream().anyMatch(thread -> thread.isOverdue(request));
   }
 
   public void add(CurrentRequest thread) {
@@ -89,7 +125,11 @@ public final class Interrupts {
 
   /** From now on, an interrupt ends this wait at once. So does one that has come already. */
   public void add(InterruptibleWait wait) {
-    waits.put(wait.unique(), wait);
+    long age = 0;
+    for (CurrentRequest thread : threads) {
+      age = thread.unique() == wait.unique() ? thread.age() : age;
+    }
+    waits.put(wait.unique(), new Waiting(wait, System.nanoTime() - age));
     if (threads.stream().anyMatch(thread -> thread.wasSignalledIn(wait.unique()))) {
       wait.interrupt(Errno.EINTR);
     }
@@ -166,9 +206,9 @@ public final class Interrupts {
   }
 
   private boolean interruptWait(long request) {
-    InterruptibleWait wait = waits.get(request);
+    Waiting wait = waits.get(request);
     if (wait != null) {
-      wait.interrupt(Errno.EINTR);
+      wait.request.interrupt(Errno.EINTR);
     }
     return wait != null;
   }
@@ -190,7 +230,7 @@ public final class Interrupts {
     for (CurrentRequest thread : threads) {
       thread.interrupt(thread.unique());
     }
-    waits.values().forEach(wait -> wait.interrupt(Errno.ENOTCONN));
+    waits.values().forEach(wait -> wait.request.interrupt(Errno.ENOTCONN));
   }
 
   /** The number of requests that have run longer than {@link #GRACE}. */

@@ -39,7 +39,7 @@ final class HostExamination {
     return new AgentCall.Examined(
         addresses,
         cards.unusable(),
-        warnings(findings, "logout|(file|time) limit"), // files may be lost
+        warnings(findings, "logout|(file|time) limit|fuse timeout"), // files may be lost
         warnings(findings, Doctor.ARP_CHECK));
   }
 
