@@ -184,6 +184,29 @@ class PageUpdateModelTest extends WorstMoments {
     assertThat(comparedPages()).isEqualTo(3);
   }
 
+  /** A mark that overtook its data would be taken and cleared, and the old pages would stay. */
+  @Test
+  void anUpdateAmidAWriteOfACardMissesNothing() {
+    cluster.useCards();
+    start("replicas", "1", "none", Program.O_RDONLY);
+    Program program = new Program(writer.node());
+    OpenFile far = open(writer.node(), file);
+    write(program, far, 0, 8 * WORDS);
+    settle();
+    cluster.network.nanosPerByte = 1000;
+
+    for (int round = 0; round < 20; round++) {
+      var writing = cluster.runInBackground(() -> write(program, far, 0, 8 * WORDS));
+      while (!writing.isDone()) {
+        mapper.files().refresh(file);
+        cluster.pass(Duration.ofMillis(1));
+      }
+      cluster.join(writing);
+      mapper.files().refresh(file);
+      scan();
+    }
+  }
+
   @Test
   void aWriteWhoseHostDiesBeforeItIsLoggedIsFound() {
     start("replicas", "1", "none", Program.O_RDONLY);
