@@ -1,5 +1,6 @@
 package io.regionfs.cli.cache;
 
+import io.regionfs.archive.Audience;
 import io.regionfs.admin.CommandException;
 import io.regionfs.archive.Caches;
 import io.regionfs.archive.ChangeTimes;
@@ -22,8 +23,8 @@ import java.util.Optional;
 /**
  * What a directory has before it becomes a writable cache, such as the new files of an earlier job
  * after a stage-in. Only an empty directory can become a cache. So they wait in a private directory
- * beside it during the import, and are then put on top of the origin's files. Paths are {@link
- * NativeText}.
+ * beside it during the import, and are then put on top of the origin's files. They admit no further
+ * users there, by the rule of {@link Audience}. Paths are {@link NativeText}.
  */
 record EarlierFiles(String directory, String waiting, PrintWriter err) {
   private static final int OWNER = 0700;
@@ -64,7 +65,7 @@ record EarlierFiles(String directory, String waiting, PrintWriter err) {
   void moveBack() {
     List<String> moved = new ArrayList<>();
     try {
-      merge(waiting, directory, moved);
+      merge(waiting, directory, Audience.EVERYBODY, moved); // the cache is as closed as it was
     } catch (IOException e) {
       throw new CommandException(
           TerminalText.escape(
@@ -105,20 +106,28 @@ record EarlierFiles(String directory, String waiting, PrintWriter err) {
   }
 
   /**
+   * @param reach the users whom the entries may admit at most
    * @param moved gets the new paths
    */
-  private void merge(String from, String to, List<String> moved) throws IOException {
+  private void merge(String from, String to, Audience reach, List<String> moved)
+      throws IOException {
     FilesAt.setMode(FilesAt.AT_FDCWD, from, OWNER);
     for (String name : names(from)) {
       String earlier = from + "/" + name;
       String place = to + "/" + name;
+      FileStat own = FilesAt.stat(earlier);
       FileStat there = FilesAt.statIfThere(FilesAt.AT_FDCWD, place);
+      if (own.isDirectory() && there != null && Caches.takesEntries(there)) {
+        merge(earlier, place, closeToMerge(earlier, place, reach), moved);
+        continue;
+      }
+      if (own.type() != FileStat.SYMLINK) {
+        reach.close(FilesAt.AT_FDCWD, earlier);
+      }
       if (there == null) {
         move(earlier, place);
         moved.add(place);
-      } else if (FilesAt.stat(earlier).isDirectory() && Caches.takesEntries(there)) {
-        merge(earlier, place, moved);
-      } else if (hasSameBytes(earlier, place)) {
+      } else if (isAsClosed(earlier, there) && hasSameBytes(earlier, place)) {
         FilesAt.remove(FilesAt.AT_FDCWD, earlier, false);
       } else {
         cover(earlier, place, there);
@@ -126,6 +135,31 @@ record EarlierFiles(String directory, String waiting, PrintWriter err) {
       }
     }
     FilesAt.remove(FilesAt.AT_FDCWD, from, true);
+  }
+
+  /**
+   * Closes an origin's directory as far as the earlier one is closed. That would not keep out
+   * another owner, so the entries are closed then. Returns their reach.
+   */
+  private static Audience closeToMerge(String earlier, String place, Audience reach)
+      throws SystemCallException {
+    Audience admitted = Audience.ofSource(FilesAt.AT_FDCWD, earlier);
+    if (FilesAt.stat(earlier).uid() != FilesAt.stat(place).uid()) {
+      return reach.through(admitted);
+    }
+    reach.and(admitted).close(FilesAt.AT_FDCWD, place);
+    return Audience.EVERYBODY;
+  }
+
+  /** Whether an origin's file permits nobody more than the earlier file does. */
+  private static boolean isAsClosed(String earlier, FileStat there) throws SystemCallException {
+    FileStat own = FilesAt.stat(earlier);
+    if (!own.isFile() || own.uid() != there.uid()) {
+      return false;
+    }
+    Audience shown = Audience.of(there);
+    int limit = Audience.ofSource(FilesAt.AT_FDCWD, earlier).limit(shown);
+    return (shown.mode() & ~(limit & (own.mode() | Audience.NOT_OWNER))) == 0;
   }
 
   private void cover(String earlier, String place, FileStat there) throws SystemCallException {
