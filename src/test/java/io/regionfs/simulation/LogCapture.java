@@ -49,7 +49,8 @@ final class LogCapture extends TurboFilter implements AutoCloseable {
       scheduler.story.detail(() -> "  log: " + message.getMessage());
     }
     Throwable thrown = cause != null ? cause : message.getThrowable();
-    if (level.equals(Level.ERROR) && allowed.stream().noneMatch(message.getMessage()::contains)) {
+    boolean ofDeadProcess = thrown instanceof Scheduler.Killed; // a real one would log nothing
+    if (level.equals(Level.ERROR) && !ofDeadProcess && allowed.stream().noneMatch(message.getMessage()::contains)) {
       scheduler.story.fail(thrown != null ? thrown : new AssertionError(message.getMessage()));
     }
     return FilterReply.DENY;
