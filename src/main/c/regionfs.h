@@ -69,7 +69,7 @@ struct regionfs_call {
  *   EAGAIN     too many programs wait on this host, or the wait nears the kernel's limit for FUSE requests; try again
  *   ENOTTY     the file is not in RegionFS, or its mount is older than 0.10.0
  *   EOPNOTSUPP a change of a replicated file, or any call until all hosts have been upgraded to 0.10.0
- *   EPERM      the file was opened sealed or shows a cache's origin, so the wait could never end. In a writable cache, use O_RDWR
+ *   EPERM      the file is sealed or in a read-only cache, so the wait could never end
  * and the errors of write(). After the failure of REGIONFS_ADD_AND_WAIT, `outcome` and `old` say whether it has added.
  */
 #define REGIONFS_CALL _IOWR('r', 0xA0, struct regionfs_call)
@@ -108,7 +108,7 @@ static inline const char *regionfs_strerror(int fd, int error) {
     case EOPNOTSUPP: return "the file is replicated, or a host runs a RegionFS before 0.10.0: see the mount's log";
     case EINVAL: return "invalid argument: a word's offset must be a multiple of 8, and the file must reach beyond the word";
     case EBADF: return "the descriptor is closed, or is not open for reading and writing";
-    case EPERM: return "the file is sealed or cached, so the wait could never end: open it for writing, or use another file";
+    case EPERM: return "the file is sealed or in a read-only cache, so the wait could never end: use another file";
     case ETIMEDOUT: return "the deadline has passed";
     case ECANCELED: return "the barrier is broken: a party has timed out, or has aborted or reset it";
     default: return strerror(error);

@@ -71,7 +71,7 @@ _CAUSES = {
     errno.EOPNOTSUPP: "the file is replicated, or a host runs a RegionFS before 0.10.0: see the mount's log",
     errno.EINVAL: "the word is beyond the end of the file: set the file's size first",
     errno.EBADF: "the descriptor is closed, or is not open for reading and writing",
-    errno.EPERM: "the file is sealed or cached, so the wait could never end: open it for writing, or use another file",
+    errno.EPERM: "the file is sealed or in a read-only cache, so the wait could never end: use another file",
     errno.ETIMEDOUT: "the timeout has passed"}
 
 

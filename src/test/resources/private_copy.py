@@ -2,16 +2,20 @@
 
 origin SEED DIR             makes an origin
 change SEED PLAIN CACHE...  makes the same seeded calls in the copy and in the cache, each through one of its mounts
+held SEED PLAIN CACHE...    opens, maps and locks files through all mounts, and only then changes them
 same PLAIN TREE...          compares whole trees
 """
 
 import errno
+import fcntl
+import functools
 import hashlib
 import mmap
 import os
 import random
 import shutil
 import stat
+import struct
 import sys
 from typing import Callable, Dict, List, Tuple
 
@@ -160,12 +164,104 @@ def change(seed: str, plain: str, caches: List[str]) -> None:
             require_same(plain, cache, names, story)
 
 
+class Holder:
+    """A program that has opened a file before its first change. It sees the file only through that descriptor and its mapping."""
+
+    def __init__(self, path: str, writes: bool, maps: bool) -> None:
+        self.writes = writes
+        self.descriptor = os.open(path, os.O_RDWR if writes else os.O_RDONLY)
+        self.number = os.fstat(self.descriptor).st_ino
+        access = mmap.ACCESS_WRITE if writes else mmap.ACCESS_READ
+        self.mapping = mmap.mmap(self.descriptor, 0, access=access) if maps and self.size() else None
+
+    def size(self) -> int:
+        return os.fstat(self.descriptor).st_size
+
+    def lock(self, kind: int, start: int, length: int) -> None:
+        fcntl.fcntl(self.descriptor, fcntl.F_OFD_SETLK, struct.pack("hhqqi4x", kind, os.SEEK_SET, start, length, 0))
+
+    def store(self, offset: int, data: bytes) -> None:
+        if self.writes and self.mapping and offset + len(data) <= min(len(self.mapping), self.size()):
+            self.acquire()
+            self.mapping[offset:offset + len(data)] = data
+            self.mapping.flush()
+            os.utime(self.descriptor)  # as in store()
+
+    def acquire(self) -> None:
+        self.lock(fcntl.F_RDLCK, 1 << 40, 1)
+        self.lock(fcntl.F_UNLCK, 1 << 40, 1)
+
+    def look(self) -> object:
+        found = os.fstat(self.descriptor)
+        read = hashlib.sha256(os.pread(self.descriptor, found.st_size + 1, 0)).hexdigest()
+        self.acquire()
+        mapped = self.mapping and hashlib.sha256(self.mapping[:min(len(self.mapping), found.st_size)]).hexdigest()
+        return found.st_ino == self.number, oct(found.st_mode), found.st_nlink, found.st_size, read, mapped
+
+    def close(self) -> None:
+        if self.mapping:
+            self.mapping.close()
+        os.close(self.descriptor)
+
+
+def choose_held(chance: random.Random) -> Tuple[str, Callable[[Holder, str], object]]:
+    """A call that takes a holder, and the path of its file in that holder's mount."""
+    data, offset, size = chance.randbytes(chance.choice([1, 5000])), chance.choice([0, 4090, 262144]), chance.choice(SIZES)
+    kind, start = chance.choice([fcntl.F_RDLCK, fcntl.F_WRLCK, fcntl.F_UNLCK]), chance.randrange(3)
+    flock = chance.choice([fcntl.LOCK_SH, fcntl.LOCK_EX, fcntl.LOCK_UN])
+    calls: Dict[str, Callable[[Holder, str], object]] = {
+        f"pwrite {offset}": lambda holder, path: os.pwrite(holder.descriptor, data, offset),
+        f"store {offset}": lambda holder, path: holder.store(offset, data),
+        f"ftruncate {size}": lambda holder, path: os.ftruncate(holder.descriptor, size),
+        "fallocate": lambda holder, path: os.posix_fallocate(holder.descriptor, offset, len(data)),
+        "append by name": lambda holder, path: through(path, os.O_WRONLY | os.O_APPEND, lambda file: os.write(file, data)),
+        "overwrite by name": lambda holder, path: through(path, os.O_WRONLY | os.O_TRUNC, lambda file: os.write(file, data)),
+        "fchmod": lambda holder, path: os.fchmod(holder.descriptor, 0o660),
+        "rename": lambda holder, path: os.rename(path, path + ".moved"),
+        "unlink": lambda holder, path: os.unlink(path),
+        f"lock {kind} {start}": lambda holder, path: holder.lock(kind, start, 2),
+        f"flock {flock}": lambda holder, path: fcntl.flock(holder.descriptor, flock | fcntl.LOCK_NB),
+    }
+    what = chance.choice([*calls, *list(calls)[-2:] * 2])
+    return what, calls[what]
+
+
+def held(seed: str, plain: str, caches: List[str]) -> None:
+    chance = random.Random(seed)
+    files = [name for name in paths(plain) if stat.S_ISREG(mode := os.lstat(f"{plain}/{name}").st_mode) and mode & stat.S_IWUSR]
+    for name in chance.sample(files, min(len(files), STEPS // 6)):
+        ways = [(cache, writes, chance.random() < 0.7) for cache in caches for writes in (False, True)]
+        pairs = [[(Holder(f"{top}/{name}", writes, maps), f"{top}/{name}") for top in (plain, cache)] for cache, writes, maps in ways]
+        story = f"seed {seed}, {name}"
+        if outcome(lambda path: bool(os.getxattr(path, "user.regionfs.origin")), f"{caches[0]}/{name}") is not True:
+            sys.exit(ascii(f"{story}: opening it has copied it"))
+        for _ in range(8):
+            for index in chance.sample(range(len(pairs)), chance.randrange(len(pairs) + 1)):
+                expected, found = (holder.look() for holder, _ in pairs[index])
+                if found != expected:
+                    sys.exit(ascii(f"{story}: holder {index} finds {found} instead of {expected}"))
+            what, call = choose_held(chance)
+            index = chance.randrange(len(pairs))
+            story += f", {what} by {index}"
+            expected, found = (outcome(functools.partial(call, holder), path) for holder, path in pairs[index])
+            if found != expected:
+                sys.exit(ascii(f"{story}: {found} instead of {expected}"))
+        for index, pair in enumerate(pairs):
+            expected, found = (holder.look() for holder, _ in pair)
+            if found != expected:
+                sys.exit(ascii(f"{story}: in the end, holder {index} finds {found} instead of {expected}"))
+            for holder, _ in pair:
+                holder.close()
+
+
 if __name__ == "__main__":
     os.umask(0o022)
     if sys.argv[1] == "origin":
         make_origin(random.Random(sys.argv[2]), sys.argv[3])
     elif sys.argv[1] == "change":
         change(sys.argv[2], sys.argv[3], sys.argv[4:])
+    elif sys.argv[1] == "held":
+        held(sys.argv[2], sys.argv[3], sys.argv[4:])
     else:
         for one in sys.argv[3:]:
             require_same(sys.argv[2], one, [".", *paths(sys.argv[2])], "at the end")

@@ -259,20 +259,18 @@ class Commands(OnFile):
 class Caches(OnFile):
     def test_a_wait_in_a_writable_cache_needs_the_copy(self) -> None:
         with tempfile.TemporaryDirectory() as origin:
-            for name in "shell", "module", "read-only":
+            for name in "shell", "module", "reader":
                 Path(origin, name).write_bytes((5).to_bytes(8, "little"))
-            Path(origin, "read-only").chmod(0o444)
             added = regionfs("cache", "add", "--writable", origin, Path(OTHER, "cache"))
             self.assertEqual(added.returncode, 0, added.stderr)
             with Path(OTHER, "cache/module").open("rb") as file:
                 self.assertEqual([Word(file, 0).load(), Word(file, 0).wait_at_least(5)], [5, 5])
-                with self.subTest("the refusal names the cure"):
-                    self.assertRaisesRegex(PermissionError, "open it for writing", Word(file, 0).wait_at_least, 6, PATIENCE)
-            with Path(OTHER, "cache/module").open("r+b") as file, Path(HOME, "cache/module").open("r+b") as there:
-                woken = self.threads.submit(Word(file, 0).wait_at_least, 6, PATIENCE)
-                self.assertEqual([Word(there, 0).add(1), woken.result(PATIENCE)], [5, 6])
-            if os.geteuid() != 0:  # root may write any file
-                self.assertIn("could never end", regionfs("wait", Path(OTHER, "cache/read-only"), 6).stderr)
+            for name, mode in ("module", "r+b"), ("reader", "rb"):
+                with Path(OTHER, "cache", name).open(mode) as file, Path(HOME, "cache", name).open("r+b") as there:
+                    self.assertRaises(TimeoutError, Word(file, 0).wait_at_least, 6, 0.1)
+                    self.assertEqual(os.getxattr(file.fileno(), "user.regionfs.origin"), name.encode())
+                    woken = self.threads.submit(Word(file, 0).wait_at_least, 6, PATIENCE)
+                    self.assertEqual([Word(there, 0).add(1), woken.result(PATIENCE)], [5, 6])
             waiter = self.start(REGIONFS, "wait", Path(OTHER, "cache/shell"), 6)
             until(lambda: waiter.poll() is not None or "waits:" in regionfs("region", Path(HOME, "cache/shell")).stdout)
             self.assertEqual(regionfs("counter", Path(HOME, "cache/shell")).stdout, "5\n")

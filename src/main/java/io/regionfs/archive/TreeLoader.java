@@ -1,6 +1,7 @@
 package io.regionfs.archive;
 
 import io.regionfs.model.Errno;
+import io.regionfs.model.Name;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
@@ -280,7 +281,9 @@ public final class TreeLoader implements AutoCloseable {
     String name = Reservation.nameFor(file);
     if (filled == null || !filled.exists(root)) {
       directory = directoryFor(file, parent, names);
-      name = replace ? FileNames.temporary() : last(names);
+      // A writable cache may refuse to create LMDB's lock file, but lets it be renamed into place.
+      boolean renames = replace || Name.dataFileOfLmdbLock(last(names)) != null;
+      name = renames ? FileNames.temporary() : last(names);
       files.make(file, directory, name);
     }
     Audience reach = existing.reachOf(String.join("/", names));

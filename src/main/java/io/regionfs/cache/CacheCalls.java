@@ -126,7 +126,7 @@ public final class CacheCalls {
   /** Answers from the whole copies. */
   public FileBytesList.Builder readFiles(ReadFiles ask, RpcResponder responder) {
     long before = epoch.get(); // the copies are found afterwards
-    FileBytesList.Builder reply = SmallFileReplies.answer(ask, responder, cached::useWhole);
+    FileBytesList.Builder reply = SmallFileReplies.answer(ask, responder, inode -> cached.useWhole(inode, ask.getHasHome()));
     if (ask.getWithoutBytes()
         && ask.getInodesCount() == 1
         && reply.getFilesCount() == 0
@@ -147,7 +147,9 @@ public final class CacheCalls {
 
   private CompletableFuture<CacheReply> want(WantRange range) {
     CachedCopy copy = cached.find(new InodeId(range.getReplica().getInode()));
-    if (copy == null || copy.number() != range.getReplica().getNumber()) {
+    if (copy == null
+        || copy.number() != range.getReplica().getNumber()
+        || (range.getHasHome() && copy.file().hasOrigin())) {
       throw new FsException(Errno.EIO, "the cached copy was evicted");
     }
     long offset = range.getOffset();

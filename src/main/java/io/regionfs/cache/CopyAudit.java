@@ -314,6 +314,10 @@ final class CopyAudit implements AutoCloseable {
       var _ = cached.evict(copy);
       return;
     }
+    if (!copy.isOf(file)) {
+      var _ = cached.evict(copy);
+      return;
+    }
     copy.seen(file);
     boolean last = copy.canRestore() && restores.isLost(file);
     copy.setLastCopy(last);

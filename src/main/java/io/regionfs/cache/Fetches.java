@@ -89,7 +89,7 @@ final class Fetches {
    *     It then waits for the piece's whole batch, and an interrupt ends the fetch.
    */
   void await(Attributes file, int piece, boolean here) {
-    CachedCopy copy = host.cached().find(file.inode());
+    CachedCopy copy = host.cached().find(file);
     if (copy == null || !copy.awaitsAny()) {
       return;
     }

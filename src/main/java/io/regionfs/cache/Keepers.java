@@ -46,7 +46,7 @@ final class Keepers {
 
   /** 0 unless the file's cache was added with a disk. May wait for the metadata service. */
   long pathHashOf(Attributes file) {
-    CachedCopy copy = host.cached().find(file.inode());
+    CachedCopy copy = host.cached().find(file);
     if (copy != null) {
       return copy.pathHash();
     }

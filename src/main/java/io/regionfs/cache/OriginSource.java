@@ -42,7 +42,7 @@ final class OriginSource implements PieceSource {
 
   @Override
   public List<CachedAt> join(long number) {
-    CachedCopy own = number == 0 ? null : context.cached().find(file.inode());
+    CachedCopy own = number == 0 ? null : context.cached().find(file);
     boolean keeperLoads = own == null || !own.isOfWholePrefetch() || own.pathHash() != 0;
     // With a ticket, the keeper would admit all pieces, and so the holes too.
     boolean dense = context.origins().holesOf(file).isEmpty();
@@ -164,7 +164,7 @@ final class OriginSource implements PieceSource {
 
   /** The range has come from no other host's memory. */
   private void onLoaded(Range range) {
-    CachedCopy own = context.cached().find(file.inode());
+    CachedCopy own = context.cached().find(file);
     if (own != null) {
       context.cached().onLoadFromOrigin(own, CachedCopy.pieceAt(range.offset()));
     }
@@ -186,6 +186,6 @@ final class OriginSource implements PieceSource {
 
   @Override
   public Region region() {
-    return new OriginRegion(file, context.host().origins());
+    return new OriginRegion(file, context.host().origins(), false);
   }
 }

@@ -186,8 +186,8 @@ final class Peers {
     }
     return file.hasOrigin()
         ? waits.withPlaceIfFree(
-            host, may -> regions.readSmallCached(file.inode(), host, bytes, may))
-        : regions.readSmallCached(file.inode(), host, bytes, false);
+            host, may -> regions.readSmallCached(file, host, bytes, may))
+        : regions.readSmallCached(file, host, bytes, false);
   }
 
   /**
@@ -205,7 +205,7 @@ final class Peers {
     return !host.equals(self)
         && !isSilent(host)
         && waits.withPlaceIfFree(
-            host, may -> regions.readSmallCached(file.inode(), host, null, may && awaitsLoad));
+            host, may -> regions.readSmallCached(file, host, null, may && awaitsLoad));
   }
 
   /** Those that other living hosts have. */

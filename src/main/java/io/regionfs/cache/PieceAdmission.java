@@ -69,7 +69,7 @@ final class PieceAdmission {
     return file.isSmall()
         && (read.offset() == 0 || file.size() <= 4L * Math.max(LEAST_READ_BYTES, read.length()))
         && !file.layout().hasSeveralParts()
-        && cached.find(file.inode()) == null
+        && cached.find(file) == null
         && !context.peers().keeps(file, 0);
   }
 
@@ -120,7 +120,7 @@ final class PieceAdmission {
 
   /** A program of this host is about to read the range. Returns whether it only peeks. */
   boolean onRead(Attributes file, long offset, int length) {
-    CachedCopy copy = cached.find(file.inode());
+    CachedCopy copy = cached.find(file);
     boolean whole = copy != null && copy.isWhole();
     boolean batches = hasBatches(file);
     boolean peek = !whole && isPeek(file, length);
@@ -145,7 +145,7 @@ final class PieceAdmission {
 
   /** The piece of a run's last read and those of its window stay for that run. */
   private void expectReader(Attributes file, long offset, long run) {
-    CachedCopy copy = run < PIECE_BYTES / 4 ? null : cached.find(file.inode());
+    CachedCopy copy = run < PIECE_BYTES / 4 ? null : cached.find(file);
     if (copy != null) {
       FetchQueue queue = context.pool().queueOf(file);
       long last = Math.min(file.size() - 1, offset + PIECE_BYTES + queue.mostBytesAhead());
@@ -277,7 +277,7 @@ final class PieceAdmission {
 
   /** A hole needs no memory, so it counts as admitted. */
   private boolean isAdmitted(Attributes file, int piece) {
-    CachedCopy copy = cached.find(file.inode());
+    CachedCopy copy = cached.find(file);
     return (copy != null && copy.isAdmitted(piece))
         || context
             .origins()

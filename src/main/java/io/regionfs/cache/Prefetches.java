@@ -274,7 +274,7 @@ final class Prefetches implements AutoCloseable {
       boolean anyHost = file.hasOrigin(); // what counts is that it leaves the origin
       // A duplicate would push out files that only this host has.
       boolean leftToKeeper =
-          anyHost && run.tooLarge && !context.peers().keeps(file, 0) && cached.find(inode) == null;
+          anyHost && run.tooLarge && !context.peers().keeps(file, 0) && cached.find(file) == null;
       if (leftToKeeper && loadAtPeers(file, List.of())) {
         return 0;
       }

@@ -55,7 +55,13 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
   public Region open(Attributes file) {
     return context.host().needsNoCopy(file)
         ? context.host().regions().open(file.inode(), file.layout(), false)
-        : new SealedRegion(context, fetches, admission, loose, file);
+        : new SealedRegion(context, fetches, admission, loose, file, true);
+  }
+
+  @Override
+  @MustBeClosed
+  public Region openExactly(Attributes file) {
+    return new SealedRegion(context, fetches, admission, loose, file, false);
   }
 
   /** Reads at most a piece of a cache's file for a program without a mount, or from the disk. */

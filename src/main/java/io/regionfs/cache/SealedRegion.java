@@ -35,6 +35,7 @@ final class SealedRegion extends ReadOnlyRegion {
   private final Attributes file;
   private final LoosePieces.@Nullable OfFile loose;
   private final Upstream upstream;
+  private final boolean mayTolerate;
 
   /** Replaces {@link #upstream} once the origin has another version. Nothing is admitted then. */
   private final AtomicReference<@Nullable Upstream> tolerant = new AtomicReference<>();
@@ -52,13 +53,18 @@ final class SealedRegion extends ReadOnlyRegion {
   private volatile boolean paged;
   private volatile boolean closed;
 
+  /**
+   * @param mayTolerate whether reads go on when the origin has another version with the same ends
+   */
   SealedRegion(
       FetchContext context,
       Fetches fetches,
       PieceAdmission admission,
       LoosePieces loosePieces,
-      Attributes file) {
+      Attributes file,
+      boolean mayTolerate) {
     super(file);
+    this.mayTolerate = mayTolerate && file.hasOrigin();
     this.context = context;
     this.cached = context.cached();
     this.fetches = fetches;
@@ -67,7 +73,7 @@ final class SealedRegion extends ReadOnlyRegion {
     this.loose = loosePieces.open(file);
     this.upstream = new Upstream(context, file, 0, 0);
     this.holes = context.origins().holesOf(file);
-    CachedCopy copy = cached.find(file.inode());
+    CachedCopy copy = cached.find(file);
     if (copy != null) {
       cached.onOpened(copy);
     }
@@ -110,7 +116,7 @@ final class SealedRegion extends ReadOnlyRegion {
         readPieces(range, upstream, staging, sink, lends);
         return;
       } catch (FsException e) {
-        if (e.errno() != Errno.ESTALE || !file.hasOrigin()) {
+        if (e.errno() != Errno.ESTALE || !mayTolerate) {
           throw e;
         }
       }
@@ -186,7 +192,7 @@ final class SealedRegion extends ReadOnlyRegion {
 
   /** As {@link CachedCopy#lend}, for a piece that is present now. */
   private boolean lendCopy(Range range, TransferBuffer staging, ReadSink sink) {
-    CachedCopy copy = cached.find(file.inode());
+    CachedCopy copy = cached.find(file);
     if (copy == null || !copy.lend(range.offset(), range.length(), staging, sink)) {
       return false;
     }
@@ -197,14 +203,14 @@ final class SealedRegion extends ReadOnlyRegion {
   /** Unless some host has all of this version, the open has to notice a change at the origin. */
   @Override
   public void prepare(boolean warm) {
-    CachedCopy copy = cached.find(file.inode());
+    CachedCopy copy = cached.find(file);
     if (file.size() > 0 && (copy == null || !copy.isWhole())) {
       countMiss();
       try {
         checkVersion(warm, context.environment().nanos());
         holes = context.origins().holesOf(file);
       } catch (FsException e) {
-        if (e.errno() != Errno.ESTALE || !context.origins().isGrowing(file)) {
+        if (e.errno() != Errno.ESTALE || !mayTolerate || !context.origins().isGrowing(file)) {
           throw e;
         }
         beginTolerating();
@@ -248,7 +254,7 @@ final class SealedRegion extends ReadOnlyRegion {
   }
 
   private void checkPieces(long start) {
-    CachedCopy copy = cached.find(file.inode());
+    CachedCopy copy = cached.find(file);
     boolean loadsNow = copy != null && copy.awaits(0) && context.origins().disk() == null;
     await(0, false);
     if ((copy != null && copy.isWhole())
@@ -271,7 +277,7 @@ final class SealedRegion extends ReadOnlyRegion {
 
   @Override
   public @Nullable BackingFile passThrough() {
-    CachedCopy copy = cached.find(file.inode());
+    CachedCopy copy = cached.find(file);
     return copy == null ? null : copy.passThrough();
   }
 

@@ -10,11 +10,16 @@ import java.time.Instant;
 public final class OriginRegion extends ReadOnlyRegion {
   private final Attributes file;
   private final Origins origins;
+  private final boolean exact;
 
-  public OriginRegion(Attributes file, Origins origins) {
+  /**
+   * @param exact whether it reads by {@link Origins#readExactly}
+   */
+  public OriginRegion(Attributes file, Origins origins, boolean exact) {
     super(file);
     this.file = file;
     this.origins = origins;
+    this.exact = exact;
   }
 
   @Override
@@ -25,7 +30,12 @@ public final class OriginRegion extends ReadOnlyRegion {
   @Override
   public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
     int count = readable(offset, length, staging);
-    origins.read(file.inode(), new Origins.Range(offset, count), staging.address(), Duration.ZERO);
+    Origins.Range range = new Origins.Range(offset, count);
+    if (exact) {
+      origins.readExactly(file.inode(), range, staging.address());
+    } else {
+      origins.read(file.inode(), range, staging.address(), Duration.ZERO);
+    }
     sink.accept(staging.address(), count);
   }
 

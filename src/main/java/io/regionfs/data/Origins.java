@@ -70,6 +70,9 @@ public interface Origins {
    */
   void read(InodeId file, Range range, long address, Duration waited);
 
+  /** The same, but never through a node's cache, which may {@link #readTolerantly}. */
+  void readExactly(InodeId file, Range range, long address);
+
   /** As {@link Region#prepare}: fails as a read would. */
   void prepare(InodeId file, Duration waited);
 

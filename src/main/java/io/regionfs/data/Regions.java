@@ -63,6 +63,33 @@ public interface Regions extends AutoCloseable {
     throw new FsException(Errno.EOPNOTSUPP, "files do not spill over here");
   }
 
+  /**
+   * Keeps a host from taking the writer of such a replica for dead, which it does after a minute.
+   * ESTALE if it has freed the replica.
+   */
+  default void renewPart(InodeId inode, NodeId host, long layoutVersion) {
+    throw new FsException(Errno.EOPNOTSUPP, "files do not spill over here");
+  }
+
+  /** Takes the result of {@link #copyOrigin} to the metadata service. */
+  @FunctionalInterface
+  interface CopyCommit {
+    void accept(Layout filled, long allocatedBytes);
+  }
+
+  /**
+   * Copies exactly this version of an origin's file into the memory of hosts that have room. They
+   * keep the bytes if the commit gives the file's layout its next version, and free them otherwise.
+   *
+   * @param size how many of the first bytes are copied
+   * @param replicas on how many hosts each part should be
+   * @throws FsException ENOSPC; ESTALE if the version is gone; EAGAIN if a host has failed or has
+   *     fenced the attempt
+   */
+  default void copyOrigin(Attributes file, long size, int replicas, CopyCommit commit) {
+    throw new FsException(Errno.EOPNOTSUPP, "the files of caches are not copied here");
+  }
+
   /** As {@link #open(InodeId, NodeId, boolean)}, for all parts of a file. */
   @MustBeClosed
   default Region open(InodeId inode, Layout layout, boolean mayBeNew) {

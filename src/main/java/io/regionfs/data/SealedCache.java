@@ -8,4 +8,8 @@ public interface SealedCache {
   /** As {@link Regions#openSealed}. */
   @MustBeClosed
   Region open(Attributes file);
+
+  /** For bytes that will be stored: fails with ESTALE instead of {@link Origins#readTolerantly}. */
+  @MustBeClosed
+  Region openExactly(Attributes file);
 }

@@ -243,6 +243,11 @@ public interface FileSystem {
     return false;
   }
 
+  /** The st_ino of an open file, by which /proc names it. Does not wait. */
+  default long shownNumber(InodeId file) {
+    return file.value();
+  }
+
   /**
    * Whether the attributes that an open file had last show an earlier size, because its home is
    * lost. They let the file be listed and removed, but no read may end at that size. Such a file

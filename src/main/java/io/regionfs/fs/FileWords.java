@@ -47,7 +47,8 @@ public final class FileWords {
       return withRegion(region -> region.useWord(call));
     }
     AtomicReference<WordCall.Result> result = new AtomicReference<>();
-    return withRegion(region -> {
+    return withRegion(read -> {
+      Region region = inode.regionToChange();
       locks.write(() -> result.set(region.useWord(call)));
       return result.get();
     });
@@ -91,7 +92,7 @@ public final class FileWords {
   /** Whether the file is known to be sealed by now, whenever it was opened. Does not wait. */
   public boolean areFinal() {
     Attributes file = host.metadata.leasedAttributes(inode.id());
-    return file != null && file.isSealed();
+    return file != null && file.isSealed() && !file.hasOrigin(); // its cache is writable
   }
 
   /** False if a change need not {@link OpenFile#kill} anything. Does not wait. */

@@ -173,7 +173,7 @@ final class RegionFile implements OpenFile {
 
   @Override
   public void markRead() {
-    if (flags.marksRead()) {
+    if (flags.marksRead() && !hasOrigin()) { // as for a SealedFile
       hold.inode().accessTime().read();
     }
   }
@@ -190,7 +190,7 @@ final class RegionFile implements OpenFile {
       OffsetChecks.checkWrite(offset, length);
     }
     try {
-      Region region = hold.inode().region();
+      Region region = hold.inode().regionToChange();
       if (append) {
         locks.write(() -> region.append(source, position, length));
       } else {
@@ -209,8 +209,7 @@ final class RegionFile implements OpenFile {
 
   @Override
   public boolean hasOrigin() {
-    Attributes sealed = hold.inode().sealed();
-    return sealed != null && sealed.hasOrigin();
+    return hold.inode().hasOrigin();
   }
 
   @Override
@@ -227,7 +226,7 @@ final class RegionFile implements OpenFile {
       return 0;
     }
     try {
-      Region target = hold.inode().region();
+      Region target = hold.inode().regionToChange();
       AtomicLong copied = new AtomicLong();
       locks.write(() -> copied.set(target.copyFrom(source, from, to, bytes)));
       if (copied.get() == Region.NOT_AT_HOME) {
@@ -244,6 +243,9 @@ final class RegionFile implements OpenFile {
   public void kill(Kill privileges, Caller caller) {
     if (flags.write()) {
       try {
+        if (hasOrigin()) { // only a write session hears of new privileges
+          var _ = hold.inode().regionToChange();
+        }
         hold.inode().privileges().kill(privileges, caller);
       } catch (FsException e) {
         throw hold.inode().orStale(e);
@@ -257,7 +259,7 @@ final class RegionFile implements OpenFile {
       requireWritable();
       OffsetChecks.checkWrite(offset, length);
       if (length > 0) {
-        Region region = hold.inode().region();
+        Region region = hold.inode().regionToChange();
         hold.inode().room().beforeWriteBack(region);
         int word = hold.inode().wordBytes();
         locks.writePages(
@@ -447,7 +449,7 @@ final class RegionFile implements OpenFile {
     }
     OffsetChecks.checkWrite(offset, length);
     try {
-      Region region = hold.inode().region();
+      Region region = hold.inode().regionToChange();
       allocate(region, mode, offset, length);
     } catch (FsException e) {
       throw explained(e);

@@ -1,5 +1,7 @@
 package io.regionfs.fs;
 
+import java.util.function.Supplier;
+import io.regionfs.fs.inodes.CopyUps;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.MustBeClosed;
 import com.google.protobuf.ByteString;
@@ -59,8 +61,11 @@ import org.jspecify.annotations.Nullable;
 public final class RegionFileSystem implements FileSystem, AutoCloseable {
   private static final int MODE_BITS = 07777;
   private static final int SYMLINK_MODE = 0777;
-  private static final int PRIVATE_MODE = 0600;
   private static final int RENAME_EXCHANGE = 2;
+
+  /** The origin may have a further version of a file by the time that one is read. */
+  private static final int MOST_VERSIONS = 3;
+
   private static final byte[] CAPABILITY = "security.capability".getBytes(StandardCharsets.UTF_8);
 
   private final Environment environment;
@@ -121,8 +126,9 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     this.quotaError = options.volumes() ? Errno.ENOSPC : Errno.EDQUOT;
     this.coherence = options.coherence();
     this.evictor = new TwinEvictor(environment, options.twinBytes());
+    this.copyUps = new CopyUps(environment, metadata, regions, options.replicas());
     this.inodes =
-        new OpenInodes(environment, metadata, regions, policy, evictor, options.accessTimes());
+        new OpenInodes(environment, metadata, regions, policy, evictor, copyUps, options.accessTimes());
     this.emptyFiles = new EmptyFiles(inodes, regions);
     this.keptPages = new PageCoherence(environment, metadata, regions, inodes, self, coherence);
     this.words = new FileWords.Host(metadata, new WordWaits(environment), keptPages);
@@ -131,8 +137,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     keptPages.poller().onPolled(stores::onPolled);
     evictor.onPagesGiven(this::onPagesGiven);
     this.exporters = new ExportedFiles(environment, metadata, regions, inodes);
-    this.copyUps = new CopyUps(environment, metadata, this, this::newCopy);
-    this.sealedFiles = new SealedFile.Host(this::newLocks, exporters::isEnded, this::copyToLock);
+    this.sealedFiles = new SealedFile.Host(this::newLocks, exporters::isEnded);
     this.lifetime = options.lifetime();
     this.replicas = options.replicas();
     this.attributes = new FileAttributes(environment, metadata, regions, inodes);
@@ -179,15 +184,11 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public Attributes attributes(InodeId inode) {
     try {
-      return shown(
+      return withRoom(
           directories.orRemoved(inode, () -> attributes.merged(metadata.attributes(inode))));
     } catch (FsException e) {
       throw inodes.orStale(inode, e);
     }
-  }
-
-  private Attributes shown(Attributes inode) {
-    return copyUps.shown(withRoom(inode));
   }
 
   /**
@@ -207,6 +208,11 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   /** What {@code status} shows; empty if nothing is wrong. */
   public String trouble(Predicate<InodeId> exists) {
     return policy.trouble(exists);
+  }
+
+  @Override
+  public long shownNumber(InodeId file) {
+    return inodes.shownNumber(file);
   }
 
   @Override
@@ -232,11 +238,8 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public Attributes setAttributes(InodeId inode, AttributeChange change, Caller caller) {
     try {
-      return shown(directories.told(attributes.change(inode, change, caller)));
+      return withRoom(directories.told(changeAttributes(inode, change, caller)));
     } catch (FsException e) {
-      if (copyUps.cures(e, inode)) {
-        return shown(changeCopy(metadata.attributes(inode), change, caller));
-      }
       return directories.change(inode, change, inodes.orStale(inode, e));
     } finally {
       if (change.mode() != null || change.gid() != null) {
@@ -245,22 +248,34 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     }
   }
 
-  /**
-   * The call may have come through a descriptor of the original, which cannot be resolved again. So
-   * the change is made here, and the answer shows the original. A truncation always has a path.
-   */
-  private Attributes changeCopy(Attributes original, AttributeChange change, Caller caller) {
-    InodeId inode = original.inode();
-    if (original.links() > 0 && change.leavesAlone(original)) {
-      return original;
+  private Attributes changeAttributes(InodeId inode, AttributeChange change, Caller caller) {
+    try {
+      return attributes.change(inode, change, caller);
+    } catch (FsException e) {
+      if (needsCopyUp(inode, e)) {
+        Attributes file = metadata.attributes(inode);
+        if (change.leavesAlone(file)) {
+          return file;
+        }
+        copyUp(inode);
+        return attributes.change(inode, change, caller);
+      }
+      throw e;
     }
-    Long size = change.size();
-    InodeId copy = copyUps.copy(inode, size == null ? CopyUps.WHOLE : size);
-    if (size != null) {
-      throw CopyUps.replaced(inode);
+  }
+
+  /** Whether a change was refused because the inode is a file or link in a writable cache. */
+  private boolean needsCopyUp(InodeId inode, FsException refusal) {
+    return refusal.errno() == Errno.EROFS && metadata.attributes(inode).type() != FileType.DIRECTORY && copyUps.isChangeable(inode);
+  }
+
+  /** ENOENT if the origin has another version, which has the name now. */
+  private void copyUp(InodeId inode) {
+    if (metadata.attributes(inode).type() == FileType.SYMLINK) {
+      metadata.copyUpLink(inode);
+    } else {
+      inodes.copyUp(inode);
     }
-    Attributes changed = setAttributes(copy, change, caller);
-    return copy.equals(inode) ? changed : original;
   }
 
   @Override
@@ -316,14 +331,12 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     try {
       return attributes.merged(metadata.link(inode, parent, name));
     } catch (FsException e) {
-      if (!copyUps.cures(e, inode)) {
+      if (!needsCopyUp(inode, e)) {
         throw e;
       }
     }
-    if (!copyUps.copy(inode, CopyUps.WHOLE).equals(inode)) {
-      throw CopyUps.replaced(inode);
-    }
-    return metadata.link(inode, parent, name);
+    copyUp(inode);
+    return attributes.merged(metadata.link(inode, parent, name));
   }
 
   @Override
@@ -365,20 +378,18 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     }
   }
 
-  /** EXDEV for a file that is too large, so that mv(1) copies it. */
   private void copyToMove(InodeId parent, Name name, FsException refusal) {
-    Attributes moved = metadata.lookup(parent, name);
-    try {
-      if (!copyUps.canCopy(moved.inode())) {
+    for (int version = 1; version <= MOST_VERSIONS; version++) {
+      InodeId moved = metadata.lookup(parent, name).inode();
+      try {
+        if (needsCopyUp(moved, refusal)) {
+          copyUp(moved);
+        }
         return;
-      }
-      if (moved.size() > CopyUps.MOST_BYTES) {
-        throw new FsException(Errno.EXDEV, "a large file of a cache's origin cannot move", refusal);
-      }
-      var _ = copyUps.copy(moved.inode(), CopyUps.WHOLE);
-    } catch (FsException e) {
-      if (e.errno() != Errno.ENOENT) { // else the rename finds what has the name now
-        throw e;
+      } catch (FsException e) {
+        if (e.errno() != Errno.ENOENT) {
+          throw e;
+        }
       }
     }
   }
@@ -394,22 +405,10 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
 
   /**
    * EISDIR or ELOOP if the inode is not a file. With O_TRUNC, the file is empty when this returns.
-   * ENOENT if the file had to be copied from a cache's origin: its name leads to the copy then.
+   * ENOENT if a cache's origin has another version of it, which has the name now.
    */
   @Override
   public OpenFile open(InodeId inode, int flags, Caller caller) {
-    try {
-      return openAsItIs(inode, flags, caller);
-    } catch (FsException e) {
-      if (!copyUps.cures(e, inode)) {
-        throw e;
-      }
-    }
-    var _ = copyUps.copy(inode, OpenFlags.of(flags).truncate() ? 0 : CopyUps.WHOLE);
-    throw CopyUps.replaced(inode);
-  }
-
-  private OpenFile openAsItIs(InodeId inode, int flags, Caller caller) {
     OpenFlags wanted = OpenFlags.of(flags);
     evictions.opened(inode); // first, so that the answer to a recall cannot miss it
     OpenFile file = open(inode, wanted, (flags & OPEN_PAGED) != 0, caller);
@@ -485,9 +484,8 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
       seals.awaitLastClose(inode);
       hold = inodes.open(inode, true);
     }
-    Attributes sealed = hold.inode().sealed();
-    if (sealed != null && sealed.hasOrigin()) {
-      new OriginOpens(environment, metadata).prepare(hold, paged);
+    if (hold.inode().hasOrigin()) {
+      new OriginOpens(environment, metadata).prepare(hold, paged, flags.write() && flags.truncate());
     }
     return file(hold, flags, keepsPages, caller);
   }
@@ -504,7 +502,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   private OpenFile file(OpenInodes.Hold hold, OpenFlags flags, boolean keepsPages, Caller caller) {
     Attributes sealed = hold.inode().sealed();
     // Without cached copies, small files are fetched in batches, as those that can change.
-    if (sealed != null && !flags.write() && regions.cachesSealed()) {
+    if (sealed != null && !flags.write() && regions.cachesSealed() && !hold.inode().mayBeCopied()) {
       return new SealedFile(sealedFiles, hold, sealed, flags.marksRead(), keepsPages);
     }
     if (flags.read()) {
@@ -514,27 +512,6 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     FileLocks fileLocks = newLocks(hold.inode().id());
     return new RegionFile(
         hold, flags, fileLocks, keepsPages, exporters, smallFiles, words, caller.pid());
-  }
-
-  /** See {@link SealedFile.Host}. */
-  private @Nullable OpenFile copyToLock(Attributes original, boolean makes) {
-    InodeId inode = original.inode();
-    try {
-      InodeId copy = copyUps.existingCopy(inode);
-      if (copy == null
-          && makes
-          && original.size() <= CopyUps.MOST_BYTES
-          && copyUps.canCopy(inode)) {
-        copy = copyUps.copy(inode, CopyUps.WHOLE);
-      }
-      Caller owner = new Caller(original.uid(), original.gid(), 0);
-      return copy == null ? null : open(copy, OpenFlags.O_NOATIME, owner);
-    } catch (FsException e) {
-      if (e.errno() != Errno.ENOENT && e.errno() != Errno.EROFS) {
-        throw e;
-      }
-      return null; // the file was removed, or this host only reads
-    }
   }
 
   private FileLocks newLocks(InodeId inode) {
@@ -596,13 +573,6 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public Created createUnnamed(InodeId parent, int mode, int flags, Caller caller) {
     return create(newFile(parent, null, mode, caller, true, flags), flags, caller);
-  }
-
-  /** It stands for a file that existed, so it does not end with a process. */
-  private Created newCopy(InodeId parent, Caller owner) {
-    NewInode file = new NewInode(parent, null, FileType.FILE, PRIVATE_MODE, owner);
-    return create(
-        file.home(self).copies(replicas).linkable(true).opened(true), OpenFlags.O_WRONLY, owner);
   }
 
   @SuppressWarnings("MustBeClosed") // closed by the file
@@ -714,10 +684,11 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     try {
       xattrs.set(inode, name, value, flags, caller);
     } catch (FsException e) {
-      if (ExtendedAttributes.isOwn(name) || !copyUps.cures(e, inode)) {
+      if (ExtendedAttributes.isOwn(name) || !needsCopyUp(inode, e)) {
         throw e;
       }
-      xattrs.set(copyUps.copy(inode, CopyUps.WHOLE), name, value, flags, caller);
+      copyUp(inode);
+      xattrs.set(inode, name, value, flags, caller);
     } finally {
       inodes.recalled(inode); // may have got privileges
     }
@@ -728,14 +699,10 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     try {
       xattrs.remove(inode, name);
     } catch (FsException e) {
-      if (ExtendedAttributes.isOwn(name) || !copyUps.cures(e, inode)) {
+      if (ExtendedAttributes.isOwn(name) || !needsCopyUp(inode, e)) {
         throw e;
       }
-      InodeId copy = copyUps.existingCopy(inode);
-      if (copy == null) {
-        throw new FsException(Errno.ENODATA, "an origin's file has no attributes", e);
-      }
-      xattrs.remove(copy, name);
+      throw new FsException(Errno.ENODATA, "an origin's file has no attributes", e);
     }
   }
 

@@ -23,7 +23,7 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An open file that was sealed before the open, such as one of a cache. Its bytes and size are
+ * An open file that was sealed before the open, or is in a read-only cache. Its bytes and size are
  * final. So the kernel's pages need no twins, no digests and no refresh at a lock.
  */
 final class SealedFile implements OpenFile {
@@ -31,13 +31,8 @@ final class SealedFile implements OpenFile {
    * What all such files of a node share.
    *
    * @param ended asks the service whether a file has ended with its exporter
-   * @param copyToLock opens the {@linkplain CopyUps copy} of an origin's file, or returns null.
-   *     With true, it makes one if it can
    */
-  record Host(
-      Function<InodeId, FileLocks> newLocks,
-      Predicate<InodeId> ended,
-      BiFunction<Attributes, Boolean, @Nullable OpenFile> copyToLock) {}
+  record Host(Function<InodeId, FileLocks> newLocks, Predicate<InodeId> ended) {}
 
   private final Host host;
   private final OpenInodes.Hold hold;
@@ -54,9 +49,6 @@ final class SealedFile implements OpenFile {
 
   /** Null until a program asks for one. */
   private volatile @Nullable FileLocks locks;
-
-  /** The file that has replaced this one in a writable cache, once it has the locks. */
-  private volatile @Nullable OpenFile copy;
 
   @GuardedBy("this")
   private @Nullable LockRecords records;
@@ -199,51 +191,9 @@ final class SealedFile implements OpenFile {
     handle = ownHandle;
   }
 
-  /**
-   * A lock has to exclude the programs that have opened the file's copy, so it moves there. An
-   * exclusive one makes the copy when it has waited for all holders here, because its program or
-   * the next one is about to write.
-   */
   @Override
   public void lock(LockRequest request, boolean wait) {
-    OpenFile locked = copy;
-    if (locked == null) {
-      locks().lock(request, wait, false);
-      locked = file.hasOrigin() && request.kind() != Kind.UNLOCK ? moveToCopy(request) : null;
-    }
-    if (locked != null) {
-      locked.lock(request, wait);
-    }
-  }
-
-  /** Null if there is no copy. In all other cases the granted request is released here. */
-  private @Nullable OpenFile moveToCopy(LockRequest granted) {
-    boolean stays = false;
-    try {
-      OpenFile opened = host.copyToLock.apply(file, granted.kind() == Kind.EXCLUSIVE);
-      stays = opened == null;
-      return opened == null ? null : adopt(opened);
-    } finally {
-      if (!stays) {
-        locks().lock(granted.released(), false, false);
-      }
-    }
-  }
-
-  private OpenFile adopt(OpenFile opened) {
-    OpenFile earlier;
-    synchronized (this) {
-      earlier = copy;
-      if (earlier == null) {
-        if (records != null) {
-          opened.recordLocks(records, handle);
-        }
-        copy = opened;
-        return opened;
-      }
-    }
-    opened.close();
-    return earlier;
+    locks().lock(request, wait, false);
   }
 
   @Override
@@ -253,13 +203,12 @@ final class SealedFile implements OpenFile {
 
   @Override
   public @Nullable LockRequest conflicting(LockRequest request) {
-    OpenFile locked = copy;
-    return locked != null ? locked.conflicting(request) : locks().conflicting(request);
+    return locks().conflicting(request);
   }
 
   @Override
   public boolean grantsLocks() {
-    return copy == null && locks().areGrantedHere();
+    return locks().areGrantedHere();
   }
 
   /** Only shared fcntl(2) locks are possible, so none waits for the bytes of a former owner. */
@@ -271,17 +220,12 @@ final class SealedFile implements OpenFile {
   @Override
   public boolean hasLocks() {
     FileLocks taken = locks;
-    OpenFile locked = copy;
-    return (taken != null && taken.holdsAny()) || (locked != null && locked.hasLocks());
+    return taken != null && taken.holdsAny();
   }
 
   @Override
   public void flush(long lockOwner) {
     locks().endPosixLocks(lockOwner);
-    OpenFile locked = copy;
-    if (locked != null) {
-      locked.flush(lockOwner);
-    }
   }
 
   @Override
@@ -317,8 +261,7 @@ final class SealedFile implements OpenFile {
   @Override
   public void close() {
     FileLocks taken = locks;
-    OpenFile locked = copy;
-    try (locked) {
+    try {
       if (taken != null) {
         taken.close();
       }

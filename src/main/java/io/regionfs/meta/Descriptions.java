@@ -211,6 +211,9 @@ final class Descriptions {
 
   private static Description copyUp(CopyUp copyUp, Description it) {
     List<Long> original = List.of(copyUp.getOriginal());
+    if (copyUp.hasBytes()) {
+      return it.about(original).with(GROWS);
+    }
     long copy = copyUp.getCopy();
     return it.about(copy == 0 ? original : List.of(copyUp.getOriginal(), copy))
         .endangers(original)

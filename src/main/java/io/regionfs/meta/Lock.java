@@ -11,6 +11,14 @@ package io.regionfs.meta;
  * @param pid the process that asked, for display only; 0: a process of another node
  */
 public record Lock(long owner, boolean flock, boolean exclusive, long first, long last, int pid) {
+  /** The byte of {@link #turnToCopy}, which no program can lock. */
+  public static final long BEFORE_FIRST_BYTE = -1;
+
+  /** The turn to copy an origin's file in a writable cache. No program's lock conflicts with it. */
+  public static Lock turnToCopy(long owner) {
+    return new Lock(owner, true, true, BEFORE_FIRST_BYTE, BEFORE_FIRST_BYTE, 0);
+  }
+
   public boolean asksTheSame(Lock other) {
     return other.equals(new Lock(owner, flock, exclusive, first, last, other.pid));
   }

@@ -95,12 +95,6 @@ public final class Messages {
     return place(place).getClosed();
   }
 
-  /** The inode that has taken the name of a file with such a value; null if there is none. */
-  public static @Nullable InodeId copyOf(byte[] place) {
-    long copy = place(place).getCopy();
-    return copy == 0 ? null : new InodeId(copy);
-  }
-
   /** The path from the origin in such a value. */
   public static byte[] pathAtOrigin(byte[] place) {
     return place(place).getPath().toByteArray();

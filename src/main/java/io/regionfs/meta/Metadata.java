@@ -102,6 +102,9 @@ public interface Metadata extends AutoCloseable {
   /** The hidden attribute of every inode of a cache: an {@code OriginRecord}. */
   String ORIGIN = "regionfs.origin";
 
+  /** The hidden attribute that keeps the st_ino of a file that has been copied from its origin. */
+  String SHOWN_NUMBER = "regionfs.shown_number";
+
   /**
    * The attribute of a file that lacks stores into its mappings, of which no program was told. Its
    * value is the name of the error, or begins with {@link
@@ -175,13 +178,24 @@ public interface Metadata extends AutoCloseable {
    */
   long countNewerAtOrigins(InodeId directory, Instant since);
 
+  /** Makes an origin's symbolic link in a writable cache an ordinary one. */
+  void copyUpLink(InodeId link);
+
   /**
-   * Gives the name and the rights of an origin's file in a writable cache to an unnamed file.
-   * ENOENT if the original has lost its name.
+   * Begins an attempt to copy an origin's file in a writable cache. Earlier attempts fail from now
+   * on. EDQUOT if so many bytes do not fit; ESTALE if an import has taken the file's name.
    *
-   * @param copy null for a symbolic link, which becomes an ordinary one
+   * @return the file with its new layout version. It has no origin if it has been copied already
    */
-  void copyUp(InodeId original, @Nullable InodeId copy);
+  Attributes beginCopyUp(InodeId file, long bytes);
+
+  /**
+   * Ends that attempt: the file becomes an ordinary one. Fails as {@link #beginCopyUp} and {@link
+   * #changeLayout} do.
+   *
+   * @param filled has the version with which the attempt began, and hosts that have the bytes
+   */
+  void copyUp(InodeId file, Layout filled, long size, long allocatedBytes);
 
   /**
    * The regular files of the page that listed this file, in their order. It is the same object for
@@ -259,7 +273,7 @@ public interface Metadata extends AutoCloseable {
    * Opens the inode for this node. The inode then lives until the node closes it, even without a
    * name. With {@code write}, this also starts a write session: from now on, the home has the
    * authoritative size and mtime. A node calls this once for reading and once for writing, however
-   * many of its processes open the file.
+   * many of its processes open the file. A file that still has its origin gets no write session.
    *
    * @return the attributes from before the call. With {@code !atHome && size == 0} the region may
    *     not exist yet.

@@ -50,7 +50,10 @@ public final class Revision {
   /** A lapsed write ends only after a fence, and not when its node opens the file again. */
   public static final int FENCES_LAPSED_WRITES = 6;
 
-  public static final int LATEST = 6;
+  /** An origin's file in a writable cache can be opened for writing, and is copied in place. */
+  public static final int COPIES_UP_IN_PLACE = 7;
+
+  public static final int LATEST = 7;
 
   private Revision() {}
 }

@@ -23,7 +23,7 @@ public final class VersionGate {
   public static final String WRITE_BACK = "write_back";
 
   /** The name of the row for changes of the origin's files in a writable cache. */
-  public static final String COPY_UP = "Operation.copy_up";
+  public static final String COPY_UP = "CopyUp.bytes";
 
   /** The name of the row for {@link Metadata#WORD}. */
   public static final String WORD_SIZE = "word_size";
@@ -32,7 +32,8 @@ public final class VersionGate {
   public static final String WORDS = "words";
 
   /** What this release has added. The next release deletes these rows. */
-  static final List<Row> TABLE = List.of();
+  static final List<Row> TABLE =
+      List.of(new Row(11, COPY_UP, Until.REFUSED, "a change of an origin's file in a cache"));
 
   /** The last {@link Revision} that the previous release knows. */
   private static final int PREVIOUS_REVISION = Revision.FENCES_LAPSED_WRITES;

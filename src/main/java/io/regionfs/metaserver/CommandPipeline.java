@@ -1,5 +1,6 @@
 package io.regionfs.metaserver;
 
+import io.regionfs.metaserver.state.LmdbLockFiles;
 import static io.regionfs.metaserver.term.Term.NOW;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
@@ -253,6 +254,9 @@ final class CommandPipeline {
     Reply refusal = leader.members.refusalOfDrained(call.request, call.command.operation());
     if (refusal == null && call.request.hasCaller()) {
       refusal = names.refusal(call.request.getCaller(), call.command);
+    }
+    if (refusal == null) {
+      refusal = LmdbLockFiles.refusal(names.inodes(), call.command.operation());
     }
     if (refusal == null || call.earlierReply() != null) {
       return NOW;

@@ -2,6 +2,7 @@ package io.regionfs.model;
 
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One component of a path: 1 to 255 bytes, neither "." nor "..", no slash and no NUL. Linux gives
@@ -58,6 +59,18 @@ public final class Name implements Comparable<Name> {
 
   public int length() {
     return bytes.length;
+  }
+
+  /**
+   * The name of LMDB's data file beside a lock file of this name; null if no lock file has it.
+   * Source: mdb_suffixes in LMDB's mdb.c.
+   */
+  public static @Nullable String dataFileOfLmdbLock(String name) {
+    String suffix = "-lock";
+    if (name.endsWith(suffix)) {
+      return name.substring(0, name.length() - suffix.length());
+    }
+    return name.equals("lock.mdb") ? "data.mdb" : null;
   }
 
   @Override

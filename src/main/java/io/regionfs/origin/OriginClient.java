@@ -192,25 +192,25 @@ public final class OriginClient implements Origins, AutoCloseable {
 
   @Override
   public void read(InodeId file, Range range, long address, Duration waited) {
-    read(file, range, address, waited, false);
+    read(file, range, address, waited, OriginRead.newBuilder().setCached(program));
+  }
+
+  @Override
+  public void readExactly(InodeId file, Range range, long address) {
+    read(file, range, address, Duration.ZERO, OriginRead.newBuilder());
   }
 
   @Override
   public void readTolerantly(InodeId file, Range range, long address, Duration waited) {
-    read(file, range, address, waited, true);
+    read(file, range, address, waited, OriginRead.newBuilder().setCached(program).setTolerant(true));
   }
 
-  private void read(InodeId file, Range range, long address, Duration waited, boolean tolerant) {
+  private void read(InodeId file, Range range, long address, Duration waited, OriginRead.Builder how) {
     Duration limit = leftAfter(waited);
     for (int done = 0; done < range.length(); ) {
-      OriginRead.Builder rest =
-          OriginRead.newBuilder()
-              .setOffset(range.offset() + done)
-              .setLength(range.length() - done)
-              .setUntil(range.until())
-              .setTolerant(tolerant);
+      how.setOffset(range.offset() + done).setLength(range.length() - done).setUntil(range.until());
       try (Destination destination = new Destination(address + done)) {
-        done += readSome(file, rest.setCached(program).build(), destination, limit);
+        done += readSome(file, how.build(), destination, limit);
       }
     }
   }

@@ -58,6 +58,27 @@ public final class Placer {
         .toList();
   }
 
+  /**
+   * For the rest of a file that is being copied: all hosts, also full ones. This one comes first if
+   * it has room for so many bytes, and the others follow, the emptiest first.
+   */
+  public List<NodeId> forCopy(NodeId self, long bytes) {
+    return hosts.stream()
+        .sorted(Comparator.comparing(node -> !(node.id().equals(self) && node.hasRoomFor(bytes))))
+        .map(ClusterNode::id)
+        .toList();
+  }
+
+  /** How large a file they can take, if each of its parts is on so many of them or on all. */
+  public long roomForFile(int replicas) {
+    int each = Math.min(replicas, hosts.size());
+    long bytes = 0;
+    for (int fullest = each - 1; each > 0 && fullest < hosts.size(); fullest += each) {
+      bytes += Math.max(0, hosts.get(fullest).freeBytes());
+    }
+    return bytes;
+  }
+
   /** The hosts that can take a further backup of a part, the emptiest first. */
   public List<NodeId> forRepair(long bytes) {
     return hosts.stream()

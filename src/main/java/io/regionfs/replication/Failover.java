@@ -56,7 +56,7 @@ import org.slf4j.LoggerFactory;
 final class Failover implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Failover.class);
 
-  /** After this time, the writer that has begun a pending replica is taken for dead. */
+  /** So long after it has begun or renewed a pending replica, its writer is taken for dead. */
   private static final long PENDING_NANOS = TimeUnit.SECONDS.toNanos(60);
 
   /** What becomes of a backup that the layout does not have in sync. */

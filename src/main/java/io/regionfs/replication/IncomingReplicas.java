@@ -88,6 +88,10 @@ public final class IncomingReplicas {
 
   /** As {@link io.regionfs.data.Regions#beginPart}. */
   public void beginPart(InodeId inode, long number, BeginPart ask) {
+    if (ask.getRenews()) {
+      memory.heldCopies().renewPending(inode, ask.getLayoutVersion());
+      return;
+    }
     BackupReplicas.Held former = memory.heldCopies().all().get(inode);
     if (former != null && former.number() == number) {
       return; // the call was repeated

@@ -139,6 +139,17 @@ public final class BackupReplicas {
     var _ = region.slot().raiseLeastLayout(layoutVersion);
   }
 
+  /** The writer of a pending replica is still at work. ESTALE if there is none of this version. */
+  public void renewPending(InodeId inode, long layoutVersion) {
+    runUnderLock(() -> {
+      Held held = copies.get(inode);
+      if (held == null || held.pendingVersion() != layoutVersion) {
+        throw new FsException(Errno.ESTALE, "this host has given up its part of file " + inode);
+      }
+      copies.put(inode, new Held(held.region, held.home));
+    });
+  }
+
   /**
    * Gives a copy another number. Whoever knows only the old one cannot change the copy any more.
    * Does nothing if the copy has the new number already, because the call was repeated.

@@ -1,5 +1,14 @@
 package io.regionfs.daemon;
 
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
+import io.regionfs.data.words.WordWaits;
+import io.regionfs.data.WordCondition;
+import io.regionfs.data.WordChange;
+import io.regionfs.data.WordCall;
+import java.util.OptionalLong;
+import java.util.stream.IntStream;
+import io.regionfs.simulation.Network;
 import static io.regionfs.daemon.ModelFile.CALLER;
 import static io.regionfs.daemon.ModelFile.O_RDWR;
 import static io.regionfs.daemon.ModelFile.O_TRUNC;
@@ -69,135 +78,362 @@ class CopyUpTest {
     return bytes;
   }
 
-  /** The first attempt copies the file, and has its path resolved again. */
-  private void openToWrite(NodeHost host, InodeId original, int flags) {
-    assertFails(Errno.ENOENT, () -> host.files().open(original, flags, CALLER).close());
-    host.files().open(cache.inode(host, "data"), flags, CALLER).close();
-  }
-
   private Attributes data(NodeHost host) {
     return host.files().lookup(cache.top, DATA);
   }
 
-  @Test
-  void hostsThatCopyAFileAtOnceAgreeOnOneCopy() {
-    byte[] bytes = importData(3 * MIB);
-    Attributes original = data(first);
-    long inodes = first.files().statFs(InodeId.ROOT).inodes();
+  private OpenFile openToWrite(NodeHost host) {
+    return host.files().open(data(host).inode(), O_RDWR, CALLER);
+  }
 
-    cluster.inParallel(
-        Stream.of(first, second, first, second)
-            .<Runnable>map(host -> () -> openToWrite(host, original.inode(), O_RDWR))
-            .toList());
+  /** Changes one byte in the file, and in what is expected of it. */
+  private static void flip(NodeHost host, OpenFile file, byte[] expected, int offset) {
+    TestCache.write(host, file, offset, (byte) ~expected[offset]);
+    expected[offset] = (byte) ~expected[offset];
+  }
 
-    assertThat(data(first).inode()).isEqualTo(data(second).inode());
-    assertThat(data(second).hasOrigin()).isFalse();
-    assertThat(data(second).mtime()).isEqualTo(original.mtime());
-    assertThat(data(second).mode()).isEqualTo(original.mode());
-    assertThat(cache.read(second, "data")).isEqualTo(bytes);
-    cluster.eventually(
-        () -> assertThat(first.files().statFs(InodeId.ROOT).inodes()).isEqualTo(inodes));
+  private long usedBytes() {
+    return cluster.running().stream().mapToLong(host -> host.lent().usedBytes()).sum();
+  }
+
+  private static boolean isCommit(Network.Call call) {
+    return call.request().getOperation().getCopyUp().getBytes().hasLayout();
   }
 
   @Test
-  void aFileThatHasChangedAtTheOriginIsCopiedInItsNewVersion() {
-    var _ = importData(1000);
-    InodeId original = data(second).inode();
-    byte[] later = TestCache.write(origin.resolve("data"), 2000, 2);
-
-    openToWrite(second, original, O_RDWR);
-
-    assertThat(cache.read(first, "data")).isEqualTo(later);
-  }
-
-  @Test
-  void aCopyWithoutRoomLeavesTheOriginsFile() {
+  void opensLocksAndEqualModesCopyNothing() {
     byte[] bytes = importData(40 * MIB);
+    var same = new AttributeChange(data(first).mode(), null, null, null, null, null);
 
-    assertFails(Errno.ENOSPC, () -> first.files().open(data(first).inode(), O_RDWR, CALLER));
+    try (OpenFile file = openToWrite(second)) {
+      file.lock(flock(1, Kind.EXCLUSIVE), false);
+      file.noteMapped();
+      first.files().setAttributes(data(first).inode(), same, CALLER);
 
-    assertThat(data(second).hasOrigin()).isTrue();
-    assertThat(cache.read(second, "data")).isEqualTo(bytes);
+      assertThat(TestCache.read(second, file)).isEqualTo(bytes);
+      assertThat(data(first).hasOrigin()).isTrue();
+      assertThat(usedBytes()).isZero();
+    }
   }
 
   @Test
-  void aHostThatIsLostDuringItsCopyLeavesTheOriginsFile() {
+  void aFileThatWasOnlyMappedSurvivesTheLossOfThatHostWithoutAMark() {
+    byte[] bytes = importData(3 * MIB);
+    openToWrite(second).noteMapped();
+
+    second.kill();
+    second.loseMemory();
+    cluster.awaitLeaseEnd(second);
+
+    assertThat(cache.read(first, "data")).isEqualTo(bytes);
+    assertThat(first.metadata().mayHaveLostStores()).isFalse();
+  }
+
+  @Test
+  void aLostHostsMappingMarksTheFileOnceAnotherHostHasCopiedIt() {
     byte[] bytes = importData(1000);
-    InodeId original = data(second).inode();
-    var _ = cluster.network.hold(call -> call.request().getOperation().hasCopyUp());
-    var unusedOpen = cluster.inBackground(() -> second.files().open(original, O_RDWR, CALLER));
-    cluster.pass(Duration.ofMillis(500));
+    OpenFile mapped = openToWrite(second);
+    mapped.noteMapped();
+    try (OpenFile writer = openToWrite(first)) {
+      flip(first, writer, bytes, 0);
+    }
+    assertThat(TestCache.read(second, mapped)).isEqualTo(bytes);
 
     second.kill();
     cluster.awaitLeaseEnd(second);
 
-    assertThat(data(first).inode()).isEqualTo(original);
+    assertThat(first.metadata().mayHaveLostStores()).isTrue();
+  }
+
+  @Test
+  void earlierDescriptorsAndLocksOfAllHostsStayWithTheCopy() {
+    byte[] bytes = importData(3 * MIB);
+    Attributes before = data(first);
+    try (OpenFile reader = cache.open(first, "data");
+        OpenFile writer = openToWrite(second)) {
+      assertThat(TestCache.read(first, reader)).isEqualTo(bytes);
+      reader.lock(flock(1, Kind.SHARED), false);
+
+      flip(second, writer, bytes, MIB);
+
+      assertThat(TestCache.read(first, reader)).isEqualTo(bytes);
+      assertFails(Errno.EAGAIN, () -> writer.lock(flock(2, Kind.EXCLUSIVE), false));
+    }
+    assertThat(data(first).hasOrigin()).isFalse();
+    assertThat(data(first).inode()).isEqualTo(before.inode());
+    assertThat(data(first).access()).isEqualTo(before.access());
+  }
+
+  @Test
+  void aLaterVersionKeepsItsInodeNumberWhenItIsCopied() {
+    var _ = importData(1000);
+    long number = data(first).shownNumber();
+    byte[] bytes = importData(2000);
+
+    try (OpenFile file = openToWrite(second)) {
+      flip(second, file, bytes, 0);
+
+      assertThat(second.files().shownNumber(data(second).inode())).isEqualTo(number);
+    }
+    assertThat(data(first).shownNumber()).isEqualTo(number);
+  }
+
+  @Test
+  void hostsThatWriteAtOnceMakeOneCopy() {
+    byte[] bytes = importData(10 * MIB);
+    List<Network.Call> commits = cluster.network.record(CopyUpTest::isCommit);
+
+    cluster.inParallel(
+        IntStream.range(0, 4)
+            .<Runnable>mapToObj(number ->
+                () -> {
+                  NodeHost host = number % 2 == 0 ? first : second;
+                  try (OpenFile file = openToWrite(host)) {
+                    flip(host, file, bytes, number * MIB);
+                  }
+                })
+            .toList());
+
+    assertThat(cache.read(second, "data")).isEqualTo(bytes);
+    assertThat(commits).hasSize(1);
+    assertThat(usedBytes()).isEqualTo(bytes.length);
+  }
+
+  @Test
+  void aFileThatExceedsEachHostIsCopiedToSeveral() {
+    byte[] bytes = importData(25 * MIB + 1);
+
+    try (OpenFile file = openToWrite(second)) {
+      flip(second, file, bytes, 0);
+      flip(second, file, bytes, bytes.length - 1);
+    }
+
+    assertThat(data(first).layout().parts()).hasSize(2);
     assertThat(cache.read(first, "data")).isEqualTo(bytes);
   }
 
   @Test
-  void aHugeFileIsNeverCopiedButCanBeTruncated() throws IOException {
-    try (var huge = new RandomAccessFile(origin.resolve("data").toFile(), "rw")) {
-      huge.setLength(64L * MIB + 1);
+  void holesTakeNoMemoryInTheCopy() throws IOException {
+    try (var sparse = new RandomAccessFile(origin.resolve("data").toFile(), "rw")) {
+      sparse.setLength(1L << 40);
+      sparse.seek(1L << 39);
+      sparse.write(7);
     }
     cache.refresh(first);
-    InodeId original = data(second).inode();
 
-    assertFails(Errno.EROFS, () -> second.files().open(original, O_RDWR, CALLER));
-    assertFails(Errno.EXDEV, () -> second.files().rename(cache.top, DATA, InodeId.ROOT, DATA, 0));
-    openToWrite(second, original, O_RDWR | O_TRUNC);
+    try (OpenFile file = openToWrite(second)) {
+      TestCache.write(second, file, 0, (byte) 1);
+
+      assertThat(file.seek(MIB, false)).isEqualTo(1L << 39);
+    }
+    assertThat(data(first).size()).isEqualTo(1L << 40);
+    assertThat(usedBytes()).isLessThan(3 * MIB);
+  }
+
+  @Test
+  void aCopyHasTheMountsReplicasBeforeTheWriteReturns() {
+    NodeHost third = cluster.add(16 * MIB, "replicas=2");
+    byte[] bytes = importData(3 * MIB);
+    flip(third, openToWrite(third), bytes, 5);
+    assertThat(data(first).home()).isEqualTo(third.id());
+
+    third.kill();
+    third.loseMemory();
+    cluster.awaitLeaseEnd(third);
+
+    assertThat(cache.read(first, "data")).isEqualTo(bytes);
+  }
+
+  @Test
+  void aCopyWithoutRoomLeavesTheOriginsFileAndReadsNothingOfIt() {
+    byte[] bytes = importData(40 * MIB);
+
+    try (OpenFile file = openToWrite(first)) {
+      assertFails(Errno.ENOSPC, () -> flip(first, file, bytes, 0));
+
+      assertThat(cache.listed(first).loadedBytes()).isLessThan(8 * MIB);
+      assertThat(TestCache.read(first, file)).isEqualTo(bytes);
+    }
+    assertThat(data(second).hasOrigin()).isTrue();
+  }
+
+  @Test
+  void aCopyCountsTowardsItsQuota() {
+    byte[] bytes = importData(3 * MIB);
+    var _ = cluster.operator().limitBytes(InodeId.ROOT, 2 * MIB);
+    try (OpenFile file = openToWrite(second)) {
+      assertFails(Errno.EDQUOT, () -> flip(second, file, bytes, 0));
+
+      var _ = cluster.operator().limitBytes(InodeId.ROOT, 4 * MIB);
+      flip(second, file, bytes, 0);
+    }
+
+    cluster.eventually(
+        () -> assertThat(first.files().statFs(cache.top).freeBytes()).isEqualTo(MIB));
+  }
+
+  @Test
+  void aHostThatIsLostDuringItsCopyLeavesTheFileToTheNextWriter() {
+    byte[] bytes = importData(20 * MIB);
+    OpenFile lost = openToWrite(second);
+    Runnable release = cluster.network.hold(CopyUpTest::isCommit);
+    var unusedWrite = cluster.runInBackground(() -> TestCache.write(second, lost, 0, (byte) 0));
+    cluster.await(() -> usedBytes() >= bytes.length, () -> "nothing is copied");
+
+    second.kill();
+    cluster.awaitLeaseEnd(second);
+    release.run();
+    assertThat(cache.read(first, "data")).isEqualTo(bytes);
+    cluster.startAgain(second);
+    try (OpenFile file = openToWrite(first)) {
+      flip(first, file, bytes, 1);
+    }
+
+    assertThat(cache.read(second, "data")).isEqualTo(bytes);
+  }
+
+  @Test
+  void aCopyThatTakesMinutesIsNotTakenForDead() {
+    byte[] bytes = importData(20 * MIB);
+    List<Network.Call> commits = cluster.network.record(CopyUpTest::isCommit);
+    try (OpenFile file = openToWrite(second)) {
+      var write = cluster.runInBackground(() -> flip(second, file, bytes, 0));
+      long start = cluster.environment().nanos();
+      while (!write.isDone()) {
+        long copied = usedBytes();
+        Runnable release = cluster.network.hold(call -> call.request().getHome().hasExpose());
+        cluster.pass(Duration.ofSeconds(5));
+        release.run();
+        cluster.await(() -> write.isDone() || usedBytes() > copied, () -> "the copy stands still");
+      }
+      cluster.join(write);
+      assertThat(Duration.ofNanos(cluster.environment().nanos() - start)).isGreaterThan(Duration.ofMinutes(1));
+    }
+    assertThat(commits).hasSize(1);
+    assertThat(cache.read(first, "data")).isEqualTo(bytes);
+  }
+
+  @Test
+  void aRemovedFileIsCopiedForItsDescriptorsAlone() {
+    byte[] bytes = importData(3 * MIB);
+    try (OpenFile reader = cache.open(first, "data");
+        OpenFile writer = openToWrite(second)) {
+      first.files().unlink(cache.top, DATA);
+
+      flip(second, writer, bytes, 0);
+
+      assertThat(TestCache.read(first, reader)).isEqualTo(bytes);
+    }
+    assertFails(Errno.ENOENT, () -> cache.inode(first, "data"));
+    cluster.eventually(() -> assertThat(usedBytes()).isZero());
+  }
+
+  @Test
+  void aWriteFailsIfARefreshHasReplacedTheVersionOfItsDescriptor() {
+    byte[] old = importData(1000);
+    try (OpenFile file = openToWrite(second)) {
+      assertThat(TestCache.read(second, file)).isEqualTo(old);
+      byte[] later = importData(2000);
+
+      assertFails(Errno.ESTALE, () -> flip(second, file, old, 0));
+
+      assertThat(cache.read(first, "data")).isEqualTo(later);
+    }
+  }
+
+  @Test
+  void aWriteFailsIfOnlyTheEndsOfItsVersionAreKnownToBeAtTheOrigin() throws IOException {
+    byte[] bytes = importData(20 * MIB);
+    try (OpenFile file = openToWrite(second)) {
+      try (var changed = new RandomAccessFile(origin.resolve("data").toFile(), "rw")) {
+        changed.seek(15 * MIB);
+        changed.write(~bytes[15 * MIB]);
+        changed.setLength(bytes.length + 1);
+      }
+
+      assertFails(Errno.ESTALE, () -> flip(second, file, bytes, 0));
+    }
+    cluster.eventually(() -> assertThat(usedBytes()).isZero());
+  }
+
+  @Test
+  void aRenameCopiesTheVersionThatTheOriginHasNow() {
+    var _ = importData(1000);
+    byte[] later = TestCache.write(origin.resolve("data"), 2000, 2);
+
+    second.files().rename(cache.top, DATA, cache.top, Name.of("moved"), 0);
+
+    assertThat(cache.read(first, "moved")).isEqualTo(later);
+  }
+
+  @Test
+  void emptyingAFileNeedsNeitherRoomNorItsOrigin() throws IOException {
+    var _ = importData(40 * MIB);
+    Files.delete(origin.resolve("data"));
+
+    second.files().open(data(second).inode(), O_RDWR | O_TRUNC, CALLER).close();
 
     assertThat(data(first).size()).isZero();
     assertThat(cache.listed(first).loadedBytes()).isZero();
   }
 
-  @Test
-  void aModeThatAFileHasAlreadyCopiesNothing() {
-    var _ = importData(1000);
-    var same = new AttributeChange(data(first).mode(), null, null, null, null, null);
+  @ParameterizedTest
+  @ValueSource(ints = {1000, 3 * MIB})
+  void aCopyThatIsSealedLaterIsNotReadFromCachedCopiesOfTheOrigin(int size) {
+    NodeHost third = cluster.add(16 * MIB);
+    byte[] bytes = importData(size);
+    for (NodeHost host : cluster.nodes) {
+      var _ = cluster.operator().prefetch(host, List.of(data(host).inode()), 0);
+    }
+    try (OpenFile file = openToWrite(second)) {
+      flip(second, file, bytes, size / 2);
+    }
 
-    first.files().setAttributes(data(first).inode(), same, CALLER);
+    ModelFiles.seal(second, data(second).inode());
 
-    assertThat(data(second).hasOrigin()).isTrue();
+    assertThat(cache.read(third, "data")).isEqualTo(bytes);
+    assertThat(cache.read(first, "data")).isEqualTo(bytes);
   }
 
   @Test
-  void aLockThroughADescriptorOfTheOriginalExcludesTheWritersOfItsCopy() {
-    var _ = importData(0);
-    try (OpenFile reader = cache.open(first, "data");
-        OpenFile locker = cache.open(second, "data")) {
-      reader.lock(flock(1, Kind.SHARED), false);
+  void aWaitThatBeganBeforeTheCopySeesAnotherHostsChange() throws IOException {
+    Files.write(origin.resolve("data"), new byte[Long.BYTES]);
+    cache.refresh(first);
+    WordCall load = WordCall.load(0).waitingFor(WordCondition.atLeast(1));
+    try (OpenFile waiter = openToWrite(first);
+        OpenFile adder = openToWrite(second)) {
+      var wait = waiter.words().beginWait(load, OptionalLong.empty(), WordWaits.FOREVER);
+      cluster.pass(Duration.ofSeconds(10));
+      assertThat(wait.outcome()).isNotDone();
       assertThat(data(first).hasOrigin()).isTrue();
-      assertFails(Errno.EAGAIN, () -> locker.lock(flock(2, Kind.EXCLUSIVE), false));
-      reader.lock(flock(1, Kind.UNLOCK), false);
-      locker.lock(flock(2, Kind.EXCLUSIVE), false);
 
-      assertFails(Errno.EAGAIN, () -> reader.lock(flock(1, Kind.SHARED), false));
-      try (OpenFile writer = first.files().open(data(first).inode(), O_RDWR, CALLER)) {
-        assertFails(Errno.EAGAIN, () -> writer.lock(flock(3, Kind.EXCLUSIVE), false));
-        locker.lock(flock(2, Kind.UNLOCK), false);
-        writer.lock(flock(3, Kind.EXCLUSIVE), false);
-      }
+      var _ = adder.words().use(WordCall.change(0, WordChange.add(1)));
+      cluster.pass(Duration.ofMillis(100));
+
+      assertThat(wait.outcome()).isCompletedWithValue(true);
     }
   }
 
   @Test
-  @SuppressWarnings("try") // the files only have to be open
-  void anOpenOriginalKeepsItsLinkWhenItIsCopiedButNotWhenItIsRemoved() {
-    TestCache.write(origin.resolve("removed"), 10, 1);
-    var _ = importData(10);
-    InodeId copied = data(first).inode();
-    InodeId removed = cache.inode(first, "removed");
-    try (OpenFile unusedCopied = cache.open(first, "data");
-        OpenFile unusedRemoved = cache.open(first, "removed")) {
-      openToWrite(second, copied, O_RDWR);
-      second.files().unlink(cache.top, Name.of("removed"));
+  void lmdbsLockFilesAreReadOnlyWhileTheirDataFilesAreTheOrigins() {
+    Stream.of("data.mdb", "lock.mdb", "alone-lock")
+        .forEach(name -> TestCache.write(origin.resolve(name), 10, 1));
+    byte[] bytes = importData(10);
+    Runnable openLock = () -> first.files().open(cache.inode(first, "lock.mdb"), O_RDWR, CALLER).close();
+    Runnable createLock =
+        () -> first.files().create(cache.top, Name.of("data-lock"), 0644, O_RDWR, CALLER).file().close();
 
-      var mode = new AttributeChange(0600, null, null, null, null, null);
-      assertThat(first.files().attributes(copied).links()).isOne();
-      assertThat(first.files().setAttributes(copied, mode, CALLER).links()).isOne();
-      assertThat(first.files().attributes(removed).links()).isZero();
+    assertFails(Errno.EROFS, openLock);
+    assertFails(Errno.EROFS, createLock);
+    assertThat(cache.read(first, "lock.mdb")).hasSize(10);
+    first.files().open(cache.inode(first, "alone-lock"), O_RDWR, CALLER).close();
+
+    second.files().open(cache.inode(second, "data.mdb"), O_RDWR | O_TRUNC, CALLER).close();
+    try (OpenFile file = openToWrite(second)) {
+      flip(second, file, bytes, 0);
     }
+    openLock.run();
+    createLock.run();
   }
 
   private static LockRequest flock(long owner, Kind kind) {

@@ -175,6 +175,13 @@ final class TestCache {
     }
   }
 
+  static void write(NodeHost host, OpenFile file, long offset, byte value) {
+    try (TransferBuffer buffer = host.files().newBuffer(1)) {
+      Memory.putByte(buffer.address(), value);
+      file.write(offset, buffer, 0, 1, false);
+    }
+  }
+
   static byte[] read(NodeHost host, OpenFile file) {
     ByteArrayOutputStream found = new ByteArrayOutputStream();
     try (TransferBuffer buffer = host.files().newBuffer(ModelFile.REQUEST_BYTES)) {

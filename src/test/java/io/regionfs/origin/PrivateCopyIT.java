@@ -34,7 +34,7 @@ class PrivateCopyIT {
           """
           $rule origin $seed origin; cp -a origin plain; cp -a origin before
           $R cache add --writable origin $one
-          $rule change 1$seed plain $one $two
+          $rule held $seed plain $one $two; $rule change 1$seed plain $one $two
           $R cache refresh $one | grep '0 added, 0 replaced, 0 removed'
           $rule same plain $one $two
           """);
@@ -68,19 +68,54 @@ class PrivateCopyIT {
           for job in $started; do wait $job; done
           cat $one/log* | sort | uniq -c; cat $two/count* | uniq -c
           flock $one/lock sh -c 'exec 9>$0; flock -n 9 || echo excluded' $two/lock
-          (exec 3<>$one/huge) 2>&1 | grep -o 'Read-only file system'
-          echo small >$one/huge; mv $one/moved $one/there; rm $one/removed
+          echo small >>$one/huge; mv $one/moved $one/there; rm $one/removed
           cd $two; stat -c '%n %s' huge there; [ ! -e moved ]; [ ! -e removed ]
           """;
       assertThat(onHost(cluster, cluster.directory.toString(), script).lines().map(String::strip))
           .containsExactly(
-              "20 first",
-              "80 more",
-              "20 4",
-              "excluded",
-              "Read-only file system",
-              "huge 6",
-              "there 68157440");
+              "20 first", "80 more", "20 4", "excluded", "huge 68157446", "there 68157440");
+    }
+  }
+
+  @Test
+  @Tag("full")
+  void earlierFilesAdmitNoFurtherUsersWhenTheirDirectoryBecomesACache() throws Exception {
+    try (ClusterFixture cluster = new ClusterFixture(2)) {
+      String script =
+          """
+          mkdir -p origin/{private,denied,others/below,open} $one/{private,denied,others/below,open}
+          for name in same origin private/file denied/file others/below/file open/file; do echo bytes >$one/$name; done
+          echo bytes | tee origin/same >origin/origin
+          chmod 700 $one/private $one/others; chmod 600 $one/same; setfacl -m u:1236:- $one/denied
+          chown 1236 origin/others
+          $R cache add --writable origin $one >/dev/null
+          for name in same private/file denied/file others/below/file open/file; do
+            ! setpriv --reuid 1236 --regid 1236 --clear-groups cat $two/$name >/dev/null 2>&1 || echo $name
+          done
+          cat $two/{same,private/file,denied/file,others/below/file} | uniq
+          getfattr --only-values -n user.regionfs.origin $two/origin
+          """;
+      assertThat(onHost(cluster, cluster.directory.toString(), script).lines())
+          .containsExactly("open/file", "bytes", "origin");
+    }
+  }
+
+  @Test
+  @Tag("full")
+  void lmdbReadsWithoutItsLockFileAlsoIfALoadHasBroughtOne() throws Exception {
+    try (ClusterFixture cluster = new ClusterFixture(2)) {
+      String script =
+          """
+          lmdb() { /usr/bin/python3 -c "import lmdb, sys"$'\\n'"$1" "$2"; }
+          put='with lmdb.open(sys.argv[1]).begin(write=True) as turn: turn.put(b"key", sys.argv[1][-5:].encode())'
+          get='print(lmdb.open(sys.argv[1], readonly=True).begin().get(b"key").decode())'
+          lmdb "$put" first; mkdir saved; cp first/lock.mdb saved; tar -C saved -cf saved.tar lock.mdb
+          $R cache add --writable first $one >/dev/null; $R load saved.tar $one >/dev/null
+          lmdb "$get" $two; (: <>$two/lock.mdb) 2>&1 | grep -o 'Read-only file system'
+          touch $one/data.mdb; lmdb "$put" $one; lmdb "$get" $two
+          """;
+      assertThat(onHost(cluster, cluster.directory.toString(), script).lines())
+          .containsExactly("first", "Read-only file system", "cache");
     }
   }
 
@@ -121,23 +156,29 @@ class PrivateCopyIT {
       asUser(
           cluster,
           """
-          mkdir origin; for name in opened locked removed same; do echo old >origin/$name; done
+          mkdir origin; for name in appended touched removed same opened; do echo old >origin/$name; done
           $R cache add --writable origin $one
-          : <>$one/opened; flock $two/locked true; rm $one/removed; echo own >$one/same
+          echo more >>$one/appended; touch $two/touched; rm $one/removed; echo own >$one/same
+          : <>$one/opened; flock $two/opened true
           $R cache refresh $one 2>said; [ ! -s said ]
-          for name in opened locked removed; do echo new >origin/$name; done
+          for name in appended touched removed opened; do echo new >origin/$name; done
           """);
       cluster.cluster("kill", "meta").succeeded();
       cluster.cluster("start", "meta").succeeded();
       String script =
           """
           $R cache refresh $one 2>&1 | grep -oE 'changes to [0-9]+ files|origin/[a-z]+' | sort
-          cp -a origin/opened origin/locked origin/removed $two
-          $R cache refresh $one 2>&1 >/dev/null; cat $one/opened
+          cp -a origin/appended origin/touched origin/removed $two
+          $R cache refresh $one 2>&1 >/dev/null; cat $one/appended $one/opened
           """;
       assertThat(onHost(cluster, cluster.directory + "/work", script).lines())
           .containsExactly(
-              "changes to 3 files", "origin/locked", "origin/opened", "origin/removed", "new");
+              "changes to 3 files",
+              "origin/appended",
+              "origin/removed",
+              "origin/touched",
+              "new",
+              "new");
     }
   }
 

@@ -134,6 +134,12 @@ public final class CachedCopies implements SpareRegions.Borrower, CachedCopy.Own
     return table.find(inode);
   }
 
+  /** Null unless the copy {@linkplain CachedCopy#isOf has these bytes}. */
+  public @Nullable CachedCopy find(Attributes file) {
+    CachedCopy copy = table.find(file.inode());
+    return copy != null && copy.isOf(file) ? copy : null;
+  }
+
   @Override
   public @Nullable SpareRegion regionOf(InodeId inode) {
     CachedCopy copy = find(inode);
@@ -150,10 +156,14 @@ public final class CachedCopies implements SpareRegions.Borrower, CachedCopy.Own
     return copy != null && copy.isWhole() ? copy.region.lent() : null;
   }
 
-  /** For a peer that reads all of a small file. Null unless it has a whole copy here. */
-  public @Nullable LentRegion useWhole(InodeId inode) {
+  /**
+   * For a peer that reads all of a small file. Null unless it has a whole copy here.
+   *
+   * @param hasHome whether the peer knows that the file has no origin
+   */
+  public @Nullable LentRegion useWhole(InodeId inode, boolean hasHome) {
     CachedCopy copy = find(inode);
-    if (copy == null || !copy.isWhole()) {
+    if (copy == null || !copy.isWhole() || (hasHome && copy.file().hasOrigin())) {
       return null;
     }
     onReadByPeer(copy, 0, copy.lengthOf(0));
@@ -262,6 +272,10 @@ public final class CachedCopies implements SpareRegions.Borrower, CachedCopy.Own
   public @Nullable CachedCopy admit(PieceClaim claim, CachedCopy.@Nullable OfCache cached) {
     List<Runnable> freeing = new ArrayList<>();
     try {
+      CachedCopy known = find(claim.file().inode());
+      if (known != null && known.file().hasOrigin() && !known.isOf(claim.file())) {
+        var _ = evict(known);
+      }
       measureRoom();
       synchronized (table) {
         return displacement.admit(claim, cached, freeing);

@@ -134,6 +134,11 @@ public final class CachedCopy {
     file = now;
   }
 
+  /** False if the file has been copied from its origin between the two, and so has other bytes. */
+  public boolean isOf(Attributes other) {
+    return file.hasOrigin() == other.hasOrigin();
+  }
+
   public InodeId inode() {
     return file.inode();
   }

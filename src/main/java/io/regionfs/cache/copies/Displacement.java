@@ -44,6 +44,7 @@ final class Displacement {
     InodeId inode = claim.file().inode();
     CachedCopy copy = table.find(inode);
     if (table.isClosed()
+        || (copy != null && !copy.isOf(claim.file()))
         || (copy == null && (table.isLeaving(inode) || HeapLimit.ofProcess().isFull()))
         || !makeRoom(claim, copy, cached, freeing)) {
       return null;

@@ -68,28 +68,6 @@ final class CounterFile implements AutoCloseable {
     return open(path, path.toFile().length() > 0 ? LibC.O_RDONLY : LibC.O_RDWR | LibC.O_CREAT);
   }
 
-  /**
-   * After a refused wait for an origin's file, opens its copy in a writable cache. Throws the
-   * failure again in all other cases.
-   */
-  @MustBeClosed
-  static CounterFile openCopyAfter(CommandException failure, Path path) {
-    if (!hasCause(failure, Errno.EPERM)) {
-      throw failure;
-    }
-    try {
-      return open(path, LibC.O_RDWR);
-    } catch (CommandException e) {
-      boolean isRefused =
-          Stream.of(Errno.EPERM, Errno.EROFS, Errno.EACCES).anyMatch(errno -> hasCause(e, errno));
-      throw isRefused ? failure : e;
-    }
-  }
-
-  private static boolean hasCause(CommandException failure, Errno errno) {
-    return failure.getCause() instanceof SystemCallException cause && is(cause, errno);
-  }
-
   private static CounterFile open(Path path, int flags) {
     try {
       checkPlace(path);
@@ -180,7 +158,7 @@ final class CounterFile implements AutoCloseable {
       return "the file is replicated, or a host runs a RegionFS before 0.10.0: see the mount's log";
     }
     if (is(failure, Errno.EPERM)) {
-      return "the file is sealed, or its cache cannot copy it, so the wait could never end: name another file";
+      return "the file is sealed or in a read-only cache, so the wait could never end: name another file";
     }
     return failure.getMessage();
   }

@@ -58,10 +58,6 @@ public final class WaitCommand implements Callable<Integer> {
   private OptionalLong await(long deadline) {
     try (CounterFile file = CounterFile.openToRead(path)) {
       return file.awaitAtLeast(least, deadline);
-    } catch (CommandException e) {
-      try (CounterFile copy = CounterFile.openCopyAfter(e, path)) {
-        return copy.awaitAtLeast(least, deadline);
-      }
     }
   }
 }

@@ -97,7 +97,7 @@ public final class ClusterRegions implements Regions {
   public Region openSealed(Attributes file) {
     Origins loader = origins;
     if (loader != null && file.hasOrigin()) {
-      return new OriginRegion(file, loader);
+      return new OriginRegion(file, loader, false);
     }
     SealedCache now = cache;
     return now == null ? open(file.inode(), file.layout(), false) : now.open(file);
@@ -369,6 +369,27 @@ public final class ClusterRegions implements Regions {
   @MustBeClosed
   public Region beginPart(InodeId inode, NodeId host, long layoutVersion, long bytes) {
     return remote.beginPart(inode, host, layoutVersion, bytes); // only calls reach a backup
+  }
+
+  @Override
+  public void renewPart(InodeId inode, NodeId host, long layoutVersion) {
+    remote.renewPart(inode, host, layoutVersion);
+  }
+
+  @Override
+  public void copyOrigin(Attributes file, long size, int replicas, CopyCommit commit) {
+    try (Region source = openExactly(file);
+        FirstParts parts = new FirstParts(this, self, file, replicas)) {
+      parts.fill(source, size, commit);
+    }
+  }
+
+  @MustBeClosed
+  private Region openExactly(Attributes file) {
+    SealedCache now = cache;
+    return now != null
+        ? now.openExactly(file)
+        : new OriginRegion(file, Objects.requireNonNull(origins), true);
   }
 
   @Override

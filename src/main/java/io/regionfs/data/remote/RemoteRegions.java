@@ -155,6 +155,12 @@ public final class RemoteRegions implements Regions {
   }
 
   @Override
+  public void renewPart(InodeId inode, NodeId host, long layoutVersion) {
+    BeginPart.Builder part = BeginPart.newBuilder().setLayoutVersion(layoutVersion).setRenews(true);
+    var _ = ask(host, about(inode).setBeginPart(part).build());
+  }
+
+  @Override
   @MustBeClosed
   public Region open(InodeId inode, NodeId home, boolean mayBeNew, long layoutVersion) {
     RemoteRegion region =
@@ -330,7 +336,7 @@ public final class RemoteRegions implements Regions {
    * @param mayWait as in {@link ReadFiles}
    */
   public boolean readSmallCached(
-      InodeId file, NodeId host, @Nullable Payload bytes, boolean mayWait) {
+      Attributes file, NodeId host, @Nullable Payload bytes, boolean mayWait) {
     return smallFiles.readCached(file, host, bytes, mayWait);
   }
 

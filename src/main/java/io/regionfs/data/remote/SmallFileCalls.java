@@ -1,5 +1,6 @@
 package io.regionfs.data.remote;
 
+import io.regionfs.model.Attributes;
 import io.regionfs.data.SmallRead;
 import io.regionfs.data.homes.HomeClient;
 import io.regionfs.data.homes.HomeConnection;
@@ -57,10 +58,10 @@ final class SmallFileCalls {
   }
 
   /** See {@link RemoteRegions#readSmallCached}. */
-  boolean readCached(InodeId file, NodeId host, @Nullable Payload bytes, boolean mayWait) {
-    ReadFiles.Builder ask =
-        ReadFiles.newBuilder().addInodes(file.value()).setCached(true).setMayWait(mayWait);
-    return (bytes == null && copies.isKnown(file, host, homes.environment().nanos()))
+  boolean readCached(Attributes file, NodeId host, @Nullable Payload bytes, boolean mayWait) {
+    ReadFiles.Builder ask = ReadFiles.newBuilder().addInodes(file.inode().value()).setCached(true);
+    ask.setMayWait(mayWait).setHasHome(!file.hasOrigin());
+    return (bytes == null && copies.isKnown(file.inode(), host, homes.environment().nanos()))
         || read(host, ask, bytes).arrived();
   }
 

@@ -147,6 +147,7 @@ public final class FileAttributes {
     }
     if (now != null && change.size() != null) {
       resize(now, change.size(), change.kill(), caller);
+      now = now.hasOrigin() ? metadata.attributes(inode) : now; // that has copied it
     }
     AttributeChange rest = withoutNeedlessKill(inode, withoutSize(change, now));
     if (change.atime() != null) {

@@ -32,6 +32,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>All state changes under the inode's own lock, which is held during these calls. So an open
  * waits for a last close that is in progress. Reads and writes take no lock.
+ *
+ * <p>The writers of an origin's file have no write session until the file has been {@linkplain
+ * CopyUps copied}. Each use of its region first checks, under a lease, that no host has done so.
  */
 public final class OpenInode {
 
@@ -50,6 +53,7 @@ public final class OpenInode {
   private final PrivilegeRemoval privileges;
   private final AccessTime accessTime;
   private final TwinEvictor evictor;
+  private final CopyUps copyUps;
 
   /** Made when it is first needed, which is seldom for a sealed file. */
   private final AtomicReference<@Nullable InodePages> pages = new AtomicReference<>();
@@ -66,6 +70,13 @@ public final class OpenInode {
 
   @GuardedBy("lock")
   private boolean retired;
+
+  /** Whether local opens can write, but have no write session because the file had an origin. */
+  private volatile boolean sessionDue;
+
+  /** Whether one of them has a writable mapping. */
+  @GuardedBy("lock")
+  private boolean mappingDue;
 
   private volatile boolean joinedWriters;
 
@@ -94,6 +105,7 @@ public final class OpenInode {
       Regions regions,
       PassthroughPolicy policy,
       TwinEvictor evictor,
+      CopyUps copyUps,
       AccessTime accessTime,
       Consumer<InodeId> ending) {
     this.id = id;
@@ -102,7 +114,10 @@ public final class OpenInode {
     this.evictor = evictor;
     this.metadata = metadata;
     this.privileges = new PrivilegeRemoval(id, metadata);
-    this.region = new OpenRegion(environment, id, metadata, regions, policy, lock.newCondition());
+    this.copyUps = copyUps;
+    this.region =
+        new OpenRegion(
+            environment, id, metadata, regions, policy, copyUps, lock.newCondition(), this::regionIfWritten);
     this.atService = new ServiceOpenState(id, metadata, region, privileges, ending);
   }
 
@@ -134,6 +149,7 @@ public final class OpenInode {
       if (write) {
         joinedWriters = wrote || (told != null && told.atHome());
         created = created && told == null;
+        sessionDue |= !atService.isInSession();
       }
       if (opens == 0 && !inherited && told != null && told.links() == 0) {
         throw new FsException(Errno.ENOENT, "inode " + id + " has no name any more");
@@ -253,6 +269,7 @@ public final class OpenInode {
       if (opens > 0) {
         opens--;
         writes -= write ? 1 : 0;
+        sessionDue &= writes > 0;
       }
       endIfLast();
     } finally {
@@ -427,8 +444,80 @@ public final class OpenInode {
   /** As {@link #region}, but null while nobody has written the file. It is then empty. */
   public @Nullable Region regionIfWritten() {
     region.requireUsable();
+    if (region.mayBeCopied()) {
+      followCopy(metadata.attributes(id));
+    }
     Region attached = region.region();
     return attached != null ? attached : attach();
+  }
+
+  /** Detaches the origin's region if the file has been copied. */
+  private void followCopy(Attributes now) {
+    if (now.hasOrigin()) {
+      return;
+    }
+    lockInterruptibly();
+    try {
+      if (region.hasOrigin()) {
+        region.learn(now);
+        if (mappingDue && !now.isSealed()) {
+          beginDueSession(); // so that the loss of this host marks the file
+        }
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * As {@link #region}, for an open that can write and is about to. Copies an origin's file.
+   *
+   * @param keptBytes see {@link CopyUps#copy}
+   */
+  public Region regionToChange(long keptBytes) {
+    if (sessionDue) {
+      region.requireUsable();
+      copyUps.copy(id, keptBytes);
+      lockInterruptibly();
+      try {
+        beginDueSession();
+      } finally {
+        lock.unlock();
+      }
+    }
+    return region();
+  }
+
+  /** The same for a change that keeps all bytes. */
+  public Region regionToChange() {
+    return regionToChange(CopyUps.WHOLE);
+  }
+
+  @GuardedBy("lock")
+  private void beginDueSession() {
+    if (sessionDue) {
+      var _ = atService.register(true);
+      if (mappingDue) {
+        atService.noteMapped();
+      }
+      mappingDue = false;
+      sessionDue = false;
+    }
+  }
+
+  /** Whether this is an origin's file in a writable cache, or was one a moment ago. */
+  public boolean mayBeCopied() {
+    return region.mayBeCopied();
+  }
+
+  /** Whether the file had an origin when this node last looked. Needs no lock. */
+  public boolean hasOrigin() {
+    return region.hasOrigin();
+  }
+
+  /** See {@link Attributes#shownNumber}. Needs no lock. */
+  public long shownNumber() {
+    return region.shownNumber();
   }
 
   /** Whether the region can be read without attaching it first. Needs no lock. */
@@ -463,7 +552,7 @@ public final class OpenInode {
     return joinedWriters && isSealPending() && activeWriters.get() == 1;
   }
 
-  /** The attributes at the first open, if the file was sealed then. Needs no lock. */
+  /** The attributes at the first open, if the file was sealed then and still is. Needs no lock. */
   public @Nullable Attributes sealed() {
     return region.sealed();
   }
@@ -633,7 +722,14 @@ public final class OpenInode {
     try {
       if (storers > 0) {
         region.requireUsable();
-        atService.noteMapped();
+        if (sessionDue) {
+          mappingDue = true;
+        } else {
+          atService.noteMapped();
+        }
+        if (mappingDue && !region.hasOrigin()) {
+          beginDueSession();
+        }
       }
     } finally {
       lock.unlock();
@@ -644,6 +740,7 @@ public final class OpenInode {
     lock.lock();
     try {
       if (storers > 0 && --storers == 0) {
+        mappingDue = false;
         pages().endStores(opens > 1 && pages().areMany());
       }
     } finally {
@@ -655,7 +752,7 @@ public final class OpenInode {
     long deadline = region.attachDeadline();
     lockInterruptibly();
     try {
-      return region.attach(deadline, writes > 0);
+      return region.attach(deadline, writes > 0 && !sessionDue);
     } finally {
       lock.unlock();
     }

@@ -1,5 +1,6 @@
 package io.regionfs.fs.inodes;
 
+import io.regionfs.data.Region;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.data.Regions;
 import io.regionfs.fs.pages.InodePages;
@@ -43,6 +44,7 @@ public final class OpenInodes implements AutoCloseable {
 
   private final PassthroughPolicy policy;
   private final TwinEvictor evictor;
+  private final CopyUps copyUps;
   private final CloseQueue closeQueue;
   private final DeferredCloses deferred;
   private final SurvivingOpens survivors;
@@ -60,7 +62,9 @@ public final class OpenInodes implements AutoCloseable {
       Regions regions,
       PassthroughPolicy policy,
       TwinEvictor evictor,
+      CopyUps copyUps,
       boolean accessTimes) {
+    this.copyUps = copyUps;
     this.environment = environment;
     this.accessTimes = accessTimes;
     this.policy = policy;
@@ -108,16 +112,34 @@ public final class OpenInodes implements AutoCloseable {
   public void truncate(InodeId id, long size, Kill kill, Caller caller) {
     Hold hold = open(id, true);
     try {
+      Region region = hold.inode().regionToChange(size);
       hold.inode().privileges().kill(kill, caller);
-      hold.inode().region().truncate(size);
+      region.truncate(size);
       if (size == 0) { // any other size may keep a place of lost stores
         lostStores.clear(id);
       }
     } catch (RuntimeException e) {
-      hold.closeAfter(e);
-      throw e;
+      throw new OriginOpens(environment, metadata).closeAfter(hold, e);
     }
     hold.close();
+  }
+
+  /** Copies an origin's file before a change of its name or its attributes; see {@link CopyUps}. */
+  @SuppressWarnings("MustBeClosed") // closed on both ways
+  public void copyUp(InodeId id) {
+    Hold hold = open(id, false, true);
+    try {
+      copyUps.copy(id, CopyUps.WHOLE);
+    } catch (RuntimeException e) {
+      throw new OriginOpens(environment, metadata).closeAfter(hold, e);
+    }
+    hold.close();
+  }
+
+  /** The st_ino of an open file, by which /proc names it. */
+  public long shownNumber(InodeId id) {
+    OpenInode inode = table.get(id);
+    return inode == null ? id.value() : inode.shownNumber();
   }
 
   /** Keeps the inode open for a second. */
@@ -421,6 +443,7 @@ public final class OpenInodes implements AutoCloseable {
         regions,
         policy,
         evictor,
+        copyUps,
         new AccessTime(environment, accessTimes, (time, before) -> reads.add(id, time, before)),
         this::noteClosing);
   }

@@ -31,6 +31,9 @@ import org.slf4j.LoggerFactory;
  * refuses to open the same inode both ways at a time, so this is decided once, until nobody has the
  * inode open.
  *
+ * <p>An origin's file in a writable cache is never passed through, because any host may copy it.
+ * Its {@link UnchangedRegion} is detached when {@link #learn} gets attributes without the origin.
+ *
  * <p>Guarded by the lock of the {@link OpenInode} it belongs to. Needing no lock: {@link #region},
  * {@link #isPassed}, {@link #readByKernelAt}, {@link #refusedMemory}, {@link #end}, and the
  * questions whether the inode is lost or has ended.
@@ -54,6 +57,8 @@ final class OpenRegion {
   private final PassthroughPolicy policy;
   private final ConfirmedLayout confirmed;
   private final FileRoom room;
+  private final CopyUps copyUps;
+  private final Supplier<@Nullable Region> present;
 
   /** Signalled when the region has been attached. */
   private final Condition attached;
@@ -86,7 +91,18 @@ final class OpenRegion {
 
   private volatile @Nullable Region region;
 
+  /** Stays open after the file was copied, because reads and waits may still use it. */
+  private volatile @Nullable UnchangedRegion unchanged;
+
+  /** Of a file with an origin: whether its cache is writable. Null until that is needed. */
+  private volatile @Nullable Boolean changeable;
+
+  private volatile long shownNumber;
+
   private boolean passingDecided;
+
+  /** Whether an earlier process has passed a cached copy of the origin's bytes through. */
+  private boolean passesOrigin;
 
   /** Set while the region is passed through. Changed under the lock, but read by any thread. */
   private volatile @Nullable BackingFile passed;
@@ -102,6 +118,7 @@ final class OpenRegion {
 
   /**
    * @param attached a condition of the lock that guards this object
+   * @param present as {@link OpenInode#regionIfWritten}
    */
   OpenRegion(
       Environment environment,
@@ -109,7 +126,12 @@ final class OpenRegion {
       Metadata metadata,
       Regions regions,
       PassthroughPolicy policy,
-      Condition attached) {
+      CopyUps copyUps,
+      Condition attached,
+      Supplier<@Nullable Region> present) {
+    this.copyUps = copyUps;
+    this.present = present;
+    this.shownNumber = id.value();
     this.environment = environment;
     this.id = id;
     this.metadata = metadata;
@@ -141,6 +163,30 @@ final class OpenRegion {
 
   @Nullable Attributes sealed() {
     return sealed;
+  }
+
+  /** Whether the file had an origin when this node last looked. Needs no lock. */
+  boolean hasOrigin() {
+    Attributes known = sealed;
+    return known != null && known.hasOrigin();
+  }
+
+  /** The same, in a writable cache. May ask the service, but needs no lock. */
+  boolean mayBeCopied() {
+    if (!hasOrigin()) {
+      return false;
+    }
+    Boolean known = changeable;
+    if (known == null) {
+      known = copyUps.isChangeable(id);
+      changeable = known;
+    }
+    return known;
+  }
+
+  /** See {@link Attributes#shownNumber}. Needs no lock. */
+  long shownNumber() {
+    return shownNumber;
   }
 
   boolean isSealPending() {
@@ -176,6 +222,10 @@ final class OpenRegion {
    * before that.
    */
   void learn(Attributes attributes) {
+    if (hasOrigin() && !attributes.hasOrigin()) {
+      region = null; // first: whoever finds no origin must not find its region
+    }
+    shownNumber = attributes.shownNumber();
     layout = attributes.layout();
     sealed = attributes.isSealed() ? attributes : null;
     sealPending = attributes.seal() == Seal.PENDING;
@@ -357,6 +407,13 @@ final class OpenRegion {
   @SuppressWarnings("MustBeClosed") // closed here or by close()
   private void attachExisting() {
     Attributes known = sealed;
+    if (known != null && mayBeCopied()) {
+      var file = new UnchangedRegion.File(present, () -> metadata.leasedNanos(id));
+      var ofOrigin = new UnchangedRegion(environment, regions, known, regions.openSealed(known), file);
+      unchanged = ofOrigin;
+      attached(ofOrigin);
+      return;
+    }
     Region existing = known != null ? regions.openSealed(known) : regions.open(id, layout, false);
     try {
       if (justBegun) {
@@ -372,6 +429,10 @@ final class OpenRegion {
   /** The lease on the file has ended. Needs no lock. */
   void leaseEnded() {
     leases.incrementAndGet();
+    UnchangedRegion ofOrigin = unchanged;
+    if (ofOrigin != null) {
+      ofOrigin.onLeaseEnded();
+    }
   }
 
   /** As {@link Region#readsUnder}. A lease is counted as ended before the next one begins. */
@@ -402,6 +463,9 @@ final class OpenRegion {
    *     only speed without passthrough
    */
   @Nullable BackingFile passThrough(boolean write, boolean writeOnly) {
+    if (passesOrigin && (write || !hasOrigin())) { // only 0.10.0 does that in a writable cache
+      throw new FsException(Errno.EBUSY, "programs have used the file since before an upgrade");
+    }
     if (!passingDecided) {
       try {
         passed =
@@ -425,6 +489,7 @@ final class OpenRegion {
   void resumePassing(boolean wasPassed) {
     if (!passingDecided) {
       passingDecided = true;
+      passesOrigin = wasPassed && hasOrigin();
       try {
         passed = wasPassed ? backingFile() : null;
       } catch (FsException e) {
@@ -436,7 +501,7 @@ final class OpenRegion {
   private boolean mayPassThrough(boolean write) {
     Attributes known = sealed;
     return known != null
-        ? policy.allowsSealed(known)
+        ? policy.allowsSealed(known) && !mayBeCopied()
         : policy.allows(layout.home(), write, regions.hasRoomToGrow());
   }
 
@@ -492,6 +557,7 @@ final class OpenRegion {
     BackingFile ended = passed;
     passed = null;
     passingDecided = false;
+    passesOrigin = false;
     if (ended != null && ended.takeFullMemoryMark()) {
       room.onRefused();
     }
@@ -509,10 +575,10 @@ final class OpenRegion {
 
   /**
    * The size and times to commit at the end of a write session; null if the home is gone or has
-   * lost the region, and after {@link #leaveUnsettled}.
+   * lost the region, after {@link #leaveUnsettled}, and if this node knows only the origin's.
    */
   @Nullable RegionStat finalStat() {
-    if (unsettled) {
+    if (unsettled || hasOrigin()) {
       return null;
     }
     if (unwritten != null) {
@@ -545,9 +611,14 @@ final class OpenRegion {
   /** Closes the region on this node. May be called again. */
   void close() {
     Region region = this.region;
+    Region ofOrigin = unchanged;
+    this.region = null;
+    unchanged = null;
     if (region != null) {
-      this.region = null;
       region.close();
+    }
+    if (ofOrigin != null && !ofOrigin.equals(region)) {
+      ofOrigin.close();
     }
   }
 

@@ -1,5 +1,6 @@
 package io.regionfs.fs.inodes;
 
+import io.regionfs.model.Attributes;
 import io.regionfs.data.Region;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
@@ -17,29 +18,35 @@ public record OriginOpens(Environment environment, Metadata metadata) {
   private static final Duration TAKE_OVER = Duration.ofSeconds(10);
   private static final Duration PAUSE = Duration.ofMillis(5);
 
-  /** Closes the hold if it fails. */
-  public void prepare(OpenInodes.Hold hold, boolean paged) {
+  /**
+   * Closes the hold if it fails.
+   *
+   * @param empties whether the open truncates the file, and so needs nothing of the origin
+   */
+  public void prepare(OpenInodes.Hold hold, boolean paged, boolean empties) {
     try {
       Region region = hold.inode().regionIfWritten();
-      if (region != null) {
+      if (region != null && !empties) {
         region.prepare(paged);
       }
     } catch (RuntimeException e) {
-      hold.closeAfter(e);
-      if (e instanceof FsException failure && failure.errno() == Errno.ESTALE) {
-        awaitTakeOver(hold.inode().id(), failure);
-      }
-      throw e;
+      throw closeAfter(hold, e);
     }
   }
 
-  private void awaitTakeOver(InodeId file, FsException stale) {
-    long start = environment.nanos();
-    while (environment.nanos() - start < TAKE_OVER.toNanos()) {
-      if (metadata.attributes(file).links() == 0) {
-        throw new FsException(Errno.ENOENT, stale.detail(), stale);
+  /** Returns what to throw: ENOENT instead of an origin's ESTALE, once the name has passed on. */
+  RuntimeException closeAfter(OpenInodes.Hold hold, RuntimeException failure) {
+    boolean hasOrigin = hold.inode().hasOrigin();
+    hold.closeAfter(failure);
+    if (hasOrigin && failure instanceof FsException stale && stale.errno() == Errno.ESTALE) {
+      InodeId file = hold.inode().id();
+      for (long start = environment.nanos(); environment.nanos() - start < TAKE_OVER.toNanos(); ) {
+        if (metadata.attributes(file).links() == 0) {
+          return new FsException(Errno.ENOENT, stale.detail(), stale);
+        }
+        environment.sleep(PAUSE, e -> OpenInode.interrupted(file, e));
       }
-      environment.sleep(PAUSE, e -> OpenInode.interrupted(file, e));
     }
+    return failure;
   }
 }

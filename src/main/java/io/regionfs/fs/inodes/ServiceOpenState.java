@@ -108,7 +108,8 @@ final class ServiceOpenState {
 
   /**
    * When this returns, the service counts this node's open. With {@code write}, it also counts a
-   * write session, and the region exists. EISDIR, ELOOP or ENXIO if the inode is not a file.
+   * write session, and the region exists, unless the file still has its origin. EISDIR, ELOOP or
+   * ENXIO if the inode is not a file.
    *
    * @return the attributes in the service's answer; null if no call was needed
    */
@@ -124,7 +125,7 @@ final class ServiceOpenState {
     if (before.type() != FileType.FILE) {
       throw new FsException(refusal(before.type()), "inode " + id + " is no file");
     }
-    if (write) {
+    if (write && !before.hasOrigin()) {
       privileges.learn(asked, before);
       region.beginSession(before);
     } else {
@@ -234,6 +235,7 @@ final class ServiceOpenState {
     try {
       Attributes before = write && mapped ? metadata.openMapped(id) : metadata.open(id, write);
       joined(write);
+      session = before.hasOrigin() ? Standing.NONE : session;
       return before;
     } catch (FsException e) {
       if (!e.isOutcomeUnknown()) {

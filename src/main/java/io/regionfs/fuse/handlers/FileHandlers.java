@@ -231,7 +231,7 @@ final class FileHandlers implements AutoCloseable {
 
   private void watchMappings(long handle, Opened opened, int thread) {
     if (opened.cache != null && (opened.flags & LibC.O_ACCMODE) == LibC.O_RDWR) {
-      mappings.opened(handle, opened.inode, opened.file, thread);
+      mappings.opened(handle, fileSystem.shownNumber(opened.inode), opened.file, thread);
     }
   }
 
@@ -587,7 +587,7 @@ final class FileHandlers implements AutoCloseable {
     int thread = caller.pid();
     return (file.uid() == caller.uid() || fileSystem.permits(file, caller, ProtectedInode.WRITE))
         && Inspections.PATIENT.of(
-            thread, () -> ReadOnlyBinds.areNotUsedFor(thread, inode.value()), false);
+            thread, () -> ReadOnlyBinds.areNotUsedFor(thread, file.shownNumber()), false);
   }
 
   void release(Request in, Reply out) {

@@ -46,7 +46,10 @@ final class WritableMappings implements AutoCloseable {
 
   private final class Candidate {
     final long handle;
-    final InodeId inode;
+
+    /** The file's st_ino. */
+    final long number;
+
     final OpenFile file;
     final int opener;
     volatile long nextLook = System.nanoTime();
@@ -58,9 +61,9 @@ final class WritableMappings implements AutoCloseable {
 
     private @Nullable CompletableFuture<Void> noted;
 
-    Candidate(long handle, InodeId inode, OpenFile file, int opener) {
+    Candidate(long handle, long number, OpenFile file, int opener) {
       this.handle = handle;
-      this.inode = inode;
+      this.number = number;
       this.file = file;
       this.opener = opener;
     }
@@ -81,7 +84,7 @@ final class WritableMappings implements AutoCloseable {
         file.noteMapped();
         candidates.remove(handle);
       } catch (RuntimeException e) {
-        LOG.debug("The mapping of inode {} is not noted yet: {}", inode, e.getMessage());
+        LOG.debug("The mapping of inode {} is not noted yet: {}", number, e.getMessage());
         threads.schedule(INTERVAL, this::retry);
       }
     }
@@ -99,8 +102,8 @@ final class WritableMappings implements AutoCloseable {
   }
 
   /** For a file that is open to read and write, and not passed through. */
-  void opened(long handle, InodeId inode, OpenFile file, int thread) {
-    candidates.put(handle, new Candidate(handle, inode, file, thread));
+  void opened(long handle, long number, OpenFile file, int thread) {
+    candidates.put(handle, new Candidate(handle, number, file, thread));
     sweepAfter(INTERVAL.toNanos());
   }
 
@@ -121,7 +124,7 @@ final class WritableMappings implements AutoCloseable {
     if (start - one.nextLook < 0) {
       return false;
     }
-    if (mappedBy(thread).map(inodes -> inodes.contains(one.inode.value())).orElse(true)) {
+    if (mappedBy(thread).map(inodes -> inodes.contains(one.number)).orElse(true)) {
       return true;
     }
     // While READs keep coming, the pause doubles until it is that of the sweeps.
@@ -150,7 +153,7 @@ final class WritableMappings implements AutoCloseable {
         one.process = one.process == 0 ? Processes.processOf(one.opener) : one.process;
         Set<Long> mapped =
             byProcess.computeIfAbsent(one.process, id -> mappedBy(id).orElse(Set.of()));
-        if (mapped.contains(one.inode.value())) {
+        if (mapped.contains(one.number)) {
           var _ = one.note();
         }
       }

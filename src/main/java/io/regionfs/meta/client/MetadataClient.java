@@ -1,5 +1,6 @@
 package io.regionfs.meta.client;
 
+import io.regionfs.proto.CopiedBytes;
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.AllowanceService;
 import io.regionfs.meta.ClusterNode;
@@ -252,10 +253,21 @@ public final class MetadataClient implements Metadata {
 
   /** The kernel has not asked for the change. So this node is recalled like any other. */
   @Override
-  public void copyUp(InodeId original, @Nullable InodeId copy) {
-    var command =
-        CopyUp.newBuilder().setOriginal(original.value()).setCopy(copy == null ? 0 : copy.value());
-    commands.send(Operation.newBuilder().setCopyUp(command));
+  public void copyUpLink(InodeId link) {
+    commands.send(Operation.newBuilder().setCopyUp(CopyUp.newBuilder().setOriginal(link.value())));
+  }
+
+  @Override
+  public Attributes beginCopyUp(InodeId file, long bytes) {
+    var attempt = CopiedBytes.newBuilder().setAllocatedBytes(bytes);
+    return attributes(commands.send(Operations.copyUp(file, attempt), file));
+  }
+
+  @Override
+  public void copyUp(InodeId file, Layout filled, long size, long allocatedBytes) {
+    var copied = CopiedBytes.newBuilder().setLayout(Messages.layout(filled));
+    commands.send(
+        Operations.copyUp(file, copied.setSize(size).setAllocatedBytes(allocatedBytes)), file);
   }
 
   @Override

@@ -1,5 +1,7 @@
 package io.regionfs.meta.client;
 
+import io.regionfs.proto.CopyUp;
+import io.regionfs.proto.CopiedBytes;
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Metadata.Closing;
@@ -149,6 +151,11 @@ final class Operations {
     Dropped.Builder dropped = Dropped.newBuilder().setNode(node.value());
     inodes.forEach(inode -> dropped.addInodes(inode.value()));
     return Operation.newBuilder().setDropped(dropped);
+  }
+
+  static Operation.Builder copyUp(InodeId file, CopiedBytes.Builder bytes) {
+    return Operation.newBuilder()
+        .setCopyUp(CopyUp.newBuilder().setOriginal(file.value()).setBytes(bytes));
   }
 
   static Operation.Builder changeLayout(InodeId file, Layout next, NodeId by, boolean lost) {

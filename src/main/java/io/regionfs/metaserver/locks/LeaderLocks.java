@@ -1,5 +1,6 @@
 package io.regionfs.metaserver.locks;
 
+import io.regionfs.meta.Lock;
 import io.regionfs.meta.LockProtocol;
 import io.regionfs.metaserver.delegations.DelegationRecalls;
 import io.regionfs.metaserver.locks.LockQueue.Ask;
@@ -157,7 +158,7 @@ public final class LeaderLocks {
   private static boolean isValid(int node, LockReport report) {
     for (List<FileLock> locks : List.of(report.getHeldList(), report.getRequestsList())) {
       for (FileLock lock : locks) {
-        if (lock.getNode() != node || lock.getFirst() < 0 || lock.getFirst() > lock.getLast()) {
+        if (lock.getNode() != node || lock.getFirst() < Lock.BEFORE_FIRST_BYTE || lock.getFirst() > lock.getLast()) {
           return false;
         }
       }

@@ -1,5 +1,6 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.metaserver.state.commands.CopyUpCommand;
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.ClusterVersion;
 import io.regionfs.meta.Description;
@@ -99,7 +100,8 @@ public final class Namespace {
       new NameCommands(inodes, nodes, sessions, inodeCommands, layouts, quotas);
   private final Renames renames = new Renames(inodes, quotas);
   private final CacheCommands caches = new CacheCommands(inodes, nodes, this::legacy);
-  private final CacheWrites cacheWrites = new CacheWrites(inodes, quotas);
+  private final CacheWrites cacheWrites = new CacheWrites(inodes);
+  private final CopyUpCommand copyUps = new CopyUpCommand(inodes, quotas, layouts);
   private final Queries queries = new Queries(inodes, exports, allowances);
   private final DelegatedCommands delegated =
       new DelegatedCommands(inodes, this::applyDelegated, this::legacy);
@@ -277,7 +279,7 @@ public final class Namespace {
       case REPAIR_QUOTAS -> QuotaCheck.run(inodes, true);
       case REQUEST_ALLOWANCE -> allowances.request(operation.getRequestAllowance());
       case CHANGE_CACHE -> caches.change(operation.getChangeCache(), newInode, now);
-      case COPY_UP -> cacheWrites.copyUp(operation.getCopyUp(), now);
+      case COPY_UP -> copyUps.apply(operation.getCopyUp(), now);
       case SALVAGE ->
           new SalvageCommand(inodes, names, this::applyAsStamped).run(operation.getSalvage(), now);
       case EVICT -> EvictCommand.run(inodes, operation.getEvict(), now);

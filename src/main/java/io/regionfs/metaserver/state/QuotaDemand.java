@@ -1,5 +1,6 @@
 package io.regionfs.metaserver.state;
 
+import io.regionfs.proto.CopyUp;
 import io.regionfs.meta.Description;
 import io.regionfs.metaserver.state.commands.Footprint;
 import io.regionfs.metaserver.state.commands.QuotaCommands;
@@ -33,6 +34,7 @@ record QuotaDemand(List<Quota> quotas, Use use, long inode) {
         case CREATE -> of(inodes, operation.getCreate());
         case REQUEST_ALLOWANCE -> of(inodes, operation.getRequestAllowance());
         case SET_ATTRIBUTES -> of(inodes, operation.getSetAttributes());
+        case COPY_UP -> of(inodes, operation.getCopyUp());
         default -> NONE;
       };
     } catch (RefusedException refusal) {
@@ -51,6 +53,12 @@ record QuotaDemand(List<Quota> quotas, Use use, long inode) {
         inodes.quotas().quotas(file.quota, file.uid),
         new Use(0, ask.getLeast() - ask.getHeld()),
         file.id);
+  }
+
+  private static QuotaDemand of(Inodes inodes, CopyUp copy) {
+    Inode file = inodes.get(copy.getOriginal());
+    Use bytes = new Use(0, copy.getBytes().getAllocatedBytes());
+    return new QuotaDemand(inodes.quotas().quotas(file.quota, file.uid), bytes, file.id);
   }
 
   private static QuotaDemand of(Inodes inodes, SetAttributes change) {

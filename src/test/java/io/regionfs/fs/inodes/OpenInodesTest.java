@@ -38,6 +38,7 @@ class OpenInodesTest {
               new FakeRegions(),
               policy,
               evictor,
+              new CopyUps(SystemEnvironment.ofProcess(), watched.metadata(), new FakeRegions(), 1),
               true)) {
         Runnable timeOut =
             () -> {

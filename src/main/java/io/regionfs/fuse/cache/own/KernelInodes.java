@@ -89,13 +89,13 @@ public final class KernelInodes {
     return file;
   }
 
-  /** Whether the thread's process may have a shared mapping of the inode. */
-  public boolean mayBeMappedBy(int thread, InodeId inode) {
-    return SharedMappings.mayInclude(thread, (int) device, (int) (device >>> 32), inode.value());
+  /** Whether the thread's process may have a shared mapping of the file with this st_ino. */
+  public boolean mayBeMappedBy(int thread, long number) {
+    return SharedMappings.mayInclude(thread, (int) device, (int) (device >>> 32), number);
   }
 
   /** See {@link SharedMappings#count}. */
-  public OptionalLong countMappingsBy(int thread, InodeId inode) {
-    return SharedMappings.count(thread, (int) device, (int) (device >>> 32), inode.value());
+  public OptionalLong countMappingsBy(int thread, long number) {
+    return SharedMappings.count(thread, (int) device, (int) (device >>> 32), number);
   }
 }

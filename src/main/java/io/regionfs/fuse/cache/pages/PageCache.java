@@ -269,7 +269,7 @@ public final class PageCache {
       beginsSealedPages = sealed && !keepsPages;
       if (cached && current) {
         hits.increment();
-        if (known != null && !known.isSealed()) {
+        if (known != null && !file.isSealed()) {
           fileSystem.keptPages().onEarlierKept(keeper.inode, known.size());
         }
         file.markRead();
@@ -311,7 +311,7 @@ public final class PageCache {
     }
 
     private void resumePages(Attributes known, long generation) {
-      keepsPages |= known.hasOrigin(); // such an inode never had other bytes
+      keepsPages |= known.hasOrigin() && file.isSealed(); // its pages never had other bytes
       long version = PageVersions.of(known, fileSystem.lossEpoch());
       state.onVersionSeen(
           known, version, generation, () -> files.versions.has(keeper.inode, version));
@@ -430,7 +430,8 @@ public final class PageCache {
       }
       if (cached && state.isSealed()) {
         state.noteVersionIn(files.versions, keeper.inode); // for opens that come before the close
-      } else if (cached) {
+      }
+      if (cached && !file.isSealed()) {
         open.evidence.onRead(read.length(), state.most());
       }
       FetchedBytes ahead = mayFetchAhead(read) ? fetchedFor(read, out) : FetchedBytes.NONE;
@@ -652,7 +653,8 @@ public final class PageCache {
       return false;
     }
     List<Integer> users = file.state.users();
-    return users.isEmpty() || users.stream().anyMatch(user -> mounted.mayBeMappedBy(user, inode));
+    long number = fileSystem.shownNumber(inode);
+    return users.isEmpty() || users.stream().anyMatch(user -> mounted.mayBeMappedBy(user, number));
   }
 
   private boolean isOnlyMapped(PageKeeper file) {
@@ -660,7 +662,7 @@ public final class PageCache {
     return mounted != null
         && MappingEvidence.areAllMapped(
             file.state.evidenceOfCachedReaders(),
-            thread -> mounted.countMappingsBy(thread, file.inode));
+            thread -> mounted.countMappingsBy(thread, fileSystem.shownNumber(file.inode)));
   }
 
   /**

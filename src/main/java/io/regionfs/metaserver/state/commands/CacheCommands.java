@@ -104,9 +104,9 @@ public final class CacheCommands {
   }
 
   /** The attributes of programs stay, and cannot keep a directory from following its origin. */
-  static void put(Inodes inodes, Directory directory, ByteString name, ByteString value) {
-    Xattrs before = Objects.requireNonNull(directory.xattrs);
-    inodes.setXattrs(directory, before.with(name, value, 0, Integer.MAX_VALUE));
+  static void put(Inodes inodes, Inode inode, ByteString name, ByteString value) {
+    Xattrs before = Objects.requireNonNull(inode.xattrs);
+    inodes.setXattrs(inode, before.with(name, value, 0, Integer.MAX_VALUE));
   }
 
   private void addOptions(Directory top, CacheOptions more, Stamp now) {
@@ -206,6 +206,10 @@ public final class CacheCommands {
     parent.links += made instanceof Directory ? 1 : 0;
     if (present != null) {
       var _ = inodes.unlinked(present, parent, now);
+      if (!present.isDead() && now.revision() >= Revision.COPIES_UP_IN_PLACE) {
+        var superseded = CachedInodes.placeOf(present).toBuilder().setSuperseded(true);
+        put(inodes, present, ORIGIN, superseded.build().toByteString());
+      }
     }
     return made;
   }

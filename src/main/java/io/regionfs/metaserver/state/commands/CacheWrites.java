@@ -1,5 +1,6 @@
 package io.regionfs.metaserver.state.commands;
 
+import io.regionfs.meta.Metadata;
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.Description;
 import io.regionfs.meta.Description.ChangedName;
@@ -28,21 +29,20 @@ import org.jspecify.annotations.Nullable;
 /**
  * What programs may change in caches. In a writable one they can take the name of any imported
  * inode, and change the attributes of directories. An imported inode never moves, and an imported
- * file or link never changes: such a command gets EROFS, and its node repeats it after {@link
- * CopyUp}.
+ * file or link never changes: such a command gets EROFS, and its node repeats it after a {@link
+ * CopyUpCommand}.
  */
 public final class CacheWrites {
   private static final ByteString OWN_ATTRIBUTES = ByteString.copyFromUtf8("regionfs.");
+  private static final ByteString LOST_STORES = ByteString.copyFromUtf8(Metadata.LOST_STORES);
 
   private final Inodes inodes;
-  private final QuotaCommands quotas;
 
   /** What {@link HiddenNames} gets if a command succeeds. */
   public record Hiding(Directory directory, List<ByteString> names, long version) {}
 
-  public CacheWrites(Inodes inodes, QuotaCommands quotas) {
+  public CacheWrites(Inodes inodes) {
     this.inodes = inodes;
-    this.quotas = quotas;
   }
 
   /**
@@ -54,7 +54,9 @@ public final class CacheWrites {
       return null;
     }
     Description command = Description.of(operation);
+    boolean inPlace = now.revision() >= Revision.COPIES_UP_IN_PLACE;
     if (!command.is(Trait.WRITES)
+        || (inPlace && operation.hasChangeLayout()) // ends an attempt to copy, also in a removed cache
         || (command.makesInode() && inodes.entry(command.names().get(0)) != null)) {
       return null;
     }
@@ -71,10 +73,20 @@ public final class CacheWrites {
     if (!CachedInodes.isCached(subject)) {
       return checkNames(command, allowed);
     }
+    if (inPlace && subject != null && subject.isSealedFile() && leavesFileAlone(operation)) {
+      return null;
+    }
     if (!allowed || !(subject instanceof Directory directory)) {
       throw readOnly();
     }
     return checkAttributes(directory, operation);
+  }
+
+  /** A write through a mapping is lost if the file cannot be copied, and then marks the file. */
+  private static boolean leavesFileAlone(Operation operation) {
+    return operation.hasOpen()
+        || operation.getSetXattr().getName().equals(LOST_STORES)
+        || operation.getRemoveXattr().getName().equals(LOST_STORES);
   }
 
   /** The command has succeeded. Its directory shows its own change time from now on. */
@@ -142,51 +154,8 @@ public final class CacheWrites {
     return attribute;
   }
 
-  private static RefusedException readOnly() {
+  static RefusedException readOnly() {
     return new RefusedException(
         Errno.EROFS, "this is a cache: change its origin, then run 'regionfs cache refresh'");
-  }
-
-  public Reply copyUp(CopyUp command, Stamp now) {
-    Inode original = inodes.get(command.getOriginal());
-    Directory parent = original.namedIn;
-    Entry entry = original.name;
-    if (!CachedInodes.isImported(original) || parent == null || entry == null) {
-      throw new RefusedException(Errno.ENOENT, "the file was removed or replaced meanwhile");
-    }
-    if (original.isDirectory() || !CachedInodes.isInWritableCache(inodes, original)) {
-      throw readOnly();
-    }
-    if (original.type() == FileType.FILE_TYPE_SYMLINK) {
-      inodes.setXattrs(original, Xattrs.NONE);
-    } else {
-      Inode copy = inodes.get(command.getCopy());
-      if (!copy.isLinkable()) {
-        throw new RefusedException(Errno.EINVAL, "the copy has had a name");
-      }
-      quotas.linked(copy, parent);
-      succeed(original, copy, now);
-      inodes.replace(parent, entry, copy);
-      var _ = inodes.unlinked(original, parent, now);
-    }
-    inodes.touch(parent);
-    parent.changed(now);
-    inodes.hide(parent, List.of(entry.name()), original.btime());
-    return FixedReplies.DONE;
-  }
-
-  /** The copy loses what it has inherited from its directory as a new file. */
-  private void succeed(Inode original, Inode copy, Stamp now) {
-    inodes.touch(copy);
-    if (copy.xattrs != null && copy.xattrs.get(Acl.ACCESS) != null) {
-      inodes.setXattrs(copy, copy.xattrs.without(Acl.ACCESS));
-    }
-    copy.gid = original.gid;
-    copy.setMode(original.mode());
-    copy.links = 1;
-    copy.setLinkable(false);
-    copy.changed(now);
-    var place = CachedInodes.placeOf(original).toBuilder().setCopy(copy.id).build();
-    inodes.setXattrs(original, CacheCommands.xattrs(place));
   }
 }

@@ -1,5 +1,6 @@
 package io.regionfs.metaserver.state.commands;
 
+import io.regionfs.metaserver.state.records.CachedInodes;
 import io.regionfs.meta.FileLayouts;
 import io.regionfs.meta.Messages;
 import io.regionfs.metaserver.state.commands.OldEntries.Ability;
@@ -126,11 +127,11 @@ public final class LayoutCommands {
     Layout before = file.layout();
     Layout next = Messages.layout(change.getLayout()).withWanted(before.wanted());
     if (next.version() != before.version()) {
-      String detail =
-          "the file's layout has version " + before.version() + ", not " + next.version();
-      return FixedReplies.refusal(Errno.ESTALE, detail).toBuilder()
-          .setCurrentLayout(Messages.layout(before))
-          .build();
+      return stale(file, next.version());
+    }
+    if (CachedInodes.isCached(file) && next.equals(before)) {
+      raiseVersion(file);
+      return FixedReplies.attributes(file);
     }
     if (change.getRestores()) {
       return restore(file, next, change);
@@ -156,6 +157,25 @@ public final class LayoutCommands {
     inodes.setLayout(file, next.withVersion(before.version() + 1));
     inodes.quotas().layoutChanged(file, before);
     return FixedReplies.attributes(file);
+  }
+
+  /** The refusal of a change that has expected another version. */
+  static Reply stale(Inode file, long expected) {
+    String detail = "the file's layout has version " + file.layout().version() + ", not " + expected;
+    return FixedReplies.refusal(Errno.ESTALE, detail).toBuilder()
+        .setCurrentLayout(Messages.layout(file.layout()))
+        .build();
+  }
+
+  void raiseVersion(Inode file) {
+    inodes.setLayout(file, file.layout().withVersion(file.layout().version() + 1));
+  }
+
+  /** For an origin's file, whose bytes a node has written to pending replicas at these hosts. */
+  void giveFirstParts(Inode file, Layout filled) {
+    LayoutShape.check(filled);
+    filled.hosts().forEach(this::requireUsable);
+    inodes.setLayout(file, filled.withVersion(filled.version() + 1));
   }
 
   /**

@@ -1,5 +1,6 @@
 package io.regionfs.metaserver.state.commands;
 
+import io.regionfs.metaserver.state.records.CachedInodes;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Revision;
 import io.regionfs.metaserver.state.records.Inode;
@@ -76,15 +77,16 @@ public final class Sessions {
     if (open.getWrite() && inode.type() != FileType.FILE_TYPE_FILE) {
       throw new RefusedException(Errno.EISDIR, "only files are written");
     }
-    if (open.getWrite()) {
+    boolean writes = open.getWrite() && !CachedInodes.isCached(inode); // its copy-up comes first
+    if (writes) {
       seals.beforeWriting(inode);
       if (now.revision() < Revision.FENCES_LAPSED_WRITES) {
         nodes.lapsedWrites().end(open.getNode(), inode.id);
       }
     }
     Reply reply = FixedReplies.attributes(inode);
-    begin(inode, open.getNode(), open.getWrite());
-    if (open.getWrite() && open.getMapper() != 0) {
+    begin(inode, open.getNode(), writes);
+    if (writes && open.getMapper() != 0) {
       Objects.requireNonNull(inode.opens).addMapper(open.getNode(), open.getMapper());
       lostMappers.remove(inode, open.getMapper());
     }

@@ -16,8 +16,15 @@ import org.jspecify.annotations.Nullable;
 public final class CachedInodes {
   public static final ByteString CACHE = ByteString.copyFromUtf8(Metadata.CACHE);
   public static final ByteString ORIGIN = ByteString.copyFromUtf8(Metadata.ORIGIN);
+  public static final ByteString SHOWN_NUMBER = ByteString.copyFromUtf8(Metadata.SHOWN_NUMBER);
 
   private CachedInodes() {}
+
+  /** The st_ino that a file has kept from its time in a cache; 0 if that is its own number. */
+  static long shownNumberOf(Inode inode) {
+    ByteString number = inode.xattrs == null ? null : inode.xattrs.get(SHOWN_NUMBER);
+    return number == null ? 0 : Long.parseLong(number.toStringUtf8());
+  }
 
   /** Whether the inode belongs to a cache. */
   public static boolean isCached(@Nullable Inode inode) {

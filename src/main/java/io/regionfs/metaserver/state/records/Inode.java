@@ -299,7 +299,7 @@ public class Inode {
             .setNoXattrs((xattrs == null || xattrs.isEmpty()) && !StoredLayouts.isInXattrs(layout))
             .setDevice(device())
             .setSealed(hasOrigin || Seals.isSealed(this))
-            .setFirstVersion(place.getFirstVersion())
+            .setFirstVersion(isCached ? place.getFirstVersion() : CachedInodes.shownNumberOf(this))
             .setIdentity(place.getIdentity())
             .setShowsOriginTime(place.getShowsOriginTime())
             .setSealPending(Seals.isPending(this))
@@ -353,6 +353,16 @@ public class Inode {
     size = origin.getSize();
     mtime = Messages.nanos(origin.getMtime());
     btime = Messages.nanos(origin.getCtime());
+  }
+
+  /** An origin's file gets bytes of its own. With fewer than it had, it counts as modified. */
+  public final void takeCopy(long copiedSize, long allocated, Stamp now) {
+    mtime = copiedSize == size ? mtime : now.nanos();
+    size = copiedSize;
+    allocatedBytes = allocated;
+    btime = now.nanos();
+    changed(now);
+    renewDataVersion(now);
   }
 
   /** Carries out chmod, chown and utimens, or several of them at once. */
