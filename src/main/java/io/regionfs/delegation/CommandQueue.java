@@ -93,6 +93,11 @@ final class CommandQueue {
     return bytes >= BATCH_BYTES;
   }
 
+  /** How many commits a new command may wait for: the full batches, one under way, and its own. */
+  int commitsAhead() {
+    return bytes / BATCH_BYTES + 2;
+  }
+
   /** The commands up to this number are committed. */
   long committed() {
     return committed;

@@ -56,7 +56,10 @@ final class JournalState {
   /** After this time without a command, the service is told that the node is idle. */
   private static final long REST_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-  /** What the loss of the host can cost: no command returns while an older one waits longer. */
+  /**
+   * What the loss of the host can cost. No command is taken while an older one has waited longer,
+   * or if it would itself wait longer behind full batches.
+   */
   private static final long MOST_WAITED_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   /** A node that is cut off stops to answer well before the service may release its directories. */
@@ -128,6 +131,9 @@ final class JournalState {
 
   /** When the last committed batch was sent. Its answer may have been on its way for any time. */
   private long lastCommit;
+
+  /** How long the call with that batch took. */
+  private long commitNanos;
 
   /** The commands of a journal up to a number. */
   record Position(CommandQueue queue, long number) {}
@@ -205,6 +211,7 @@ final class JournalState {
   boolean isFull(boolean needsNumber) {
     return queue.commands() >= MOST_COMMANDS
         || queue.waitedNanos(environment.nanos()) > MOST_WAITED_NANOS
+        || (queue.fillsBatch() && queue.commitsAhead() * commitNanos > MOST_WAITED_NANOS)
         || (needsNumber && nextNumber == endOfNumbers);
   }
 
@@ -414,6 +421,7 @@ final class JournalState {
       active = !batch.getIdle();
       suspended &= !callEndsSuspension;
       lastCommit = callBegan;
+      commitNanos = environment.nanos() - callBegan;
       lastCommand = callWakes ? environment.nanos() : lastCommand;
       dropFromFiles(queue.committed());
     }
