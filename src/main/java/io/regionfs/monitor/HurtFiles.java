@@ -33,6 +33,7 @@ public final class HurtFiles {
   private final Map<Share, Long> counts = new HashMap<>();
   private final Map<Integer, Long> onlyAt = new HashMap<>();
   private final List<Integer> absentWithDirectories;
+  private final List<Integer> silentHosts;
   private final Map<Integer, Integer> releaseSeconds;
   private final LostStoreFiles lostStores;
 
@@ -49,6 +50,7 @@ public final class HurtFiles {
 
   HurtFiles(List<ClusterActivity.Host> hosts, FileGroups groups) {
     absentWithDirectories = groups.getAbsentWithDirectoriesList();
+    silentHosts = groups.getSilentHostsList();
     releaseSeconds = groups.getReleaseSecondsMap();
     lostStores = groups.getLostStores();
     Map<Integer, Long> uncopied = new HashMap<>();
@@ -137,6 +139,11 @@ public final class HurtFiles {
 
   boolean hasAbsentHolders() {
     return !absentWithDirectories.isEmpty();
+  }
+
+  /** Whether a host's lease has ended although it has not left. */
+  boolean isSilent(NodeId host) {
+    return silentHosts.contains(host.value());
   }
 
   /** Whether a host has ended while directories were delegated to it. */

@@ -78,7 +78,11 @@ public record Troubles(Deployment deployment) {
         addLiving(host, found);
       }
       if (files != null) {
+        int known = found.size();
         addFiles(host.node(), comeback(host.node(), hosts), files, found);
+        if (found.size() == known && isMissed(host.node(), hosts, files)) {
+          found.add(down(host.node().name()));
+        }
       }
     }
     addOrigins(hosts, found);
@@ -159,12 +163,27 @@ public record Troubles(Deployment deployment) {
         Remedy.of("fix this before the cluster ends, or " + loss + " are lost"));
   }
 
+  private static boolean isMissed(
+      ClusterNode host, List<ClusterActivity.Host> hosts, HurtFiles files) {
+    return !host.alive() && files.isSilent(host.id()) && !isReplaced(host, hosts);
+  }
+
+  private Trouble down(String name) {
+    return Trouble.of(
+        name,
+        "is down, and was not unmounted",
+        deployment.startHost(name),
+        new Remedy("if it will not come back", deployment.command("host", "forget", name)));
+  }
+
+  private static boolean isReplaced(ClusterNode host, List<ClusterActivity.Host> hosts) {
+    return !host.alive()
+        && hosts.stream()
+            .anyMatch(other -> other.node().alive() && other.node().name().equals(host.name()));
+  }
+
   private Remedy comeback(ClusterNode host, List<ClusterActivity.Host> hosts) {
-    boolean replaced =
-        !host.alive()
-            && hosts.stream()
-                .anyMatch(other -> other.node().alive() && other.node().name().equals(host.name()));
-    return replaced
+    return isReplaced(host, hosts)
         ? Remedy.of("a new node has its name, but not its state directory and its files")
         : deployment.startHost(host.name());
   }

@@ -90,7 +90,18 @@ class TroublesTest {
   }
 
   @Test
-  void aHostThatIsDownIsMissedOnlyForFilesWithoutACopy() {
+  void aHostThatIsDownWithoutHavingLeftIsNamedOnce() {
+    List<Host> hosts = List.of(down("a"), up("b"));
+    FileGroups.Builder silent = FileGroups.newBuilder().addSilentHosts(1);
+    assertThat(texts(hosts, new HurtFiles(hosts, silent.build()), SERVICE))
+        .containsExactly("a: is down, and was not unmounted");
+    silent.addGroups(files(3, AT_A));
+    assertThat(texts(hosts, new HurtFiles(hosts, silent.build()), SERVICE))
+        .containsExactly("a: is down: 3 files cannot be read");
+  }
+
+  @Test
+  void aHostThatHasLeftIsMissedOnlyForFilesWithoutACopy() {
     assertThat(of(List.of(down("a"), up("b")), files(3, AT_A), files(5, AT_A_AND_B)))
         .containsExactly(
             "a: is down: 3 files cannot be read",

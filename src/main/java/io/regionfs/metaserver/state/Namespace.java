@@ -353,7 +353,7 @@ public final class Namespace {
 
   private Reply expireNode(ExpireNode expiry, Stamp now) {
     int node = expiry.getNode();
-    nodes.expire(node, now.nanos());
+    nodes.expire(node, expiry.getLeft(), now.nanos());
     inodes.delegations().ended(node, inodes);
     sessions.endAll(node);
     if (expiry.getLeft()) {

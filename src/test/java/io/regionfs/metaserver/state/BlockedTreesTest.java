@@ -5,10 +5,17 @@ import static io.regionfs.metaserver.state.Tree.inode;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.proto.BlockedPaths;
+import io.regionfs.proto.ExpireNode;
+import io.regionfs.proto.FileCountsQuery;
+import io.regionfs.proto.Operation;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.Query;
 import io.regionfs.rpc.RpcTransport;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.util.List;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.junit.jupiter.api.Test;
 
 class BlockedTreesTest {
@@ -46,6 +53,22 @@ class BlockedTreesTest {
     return ask().getPathsList().stream()
         .map(one -> one.getHost() + ":" + one.getPath().toStringUtf8())
         .toList();
+  }
+
+  @Test
+  void aSnapshotKnowsWhichHostsHaveNotLeft() throws IOException {
+    tree.run(
+        Operation.newBuilder().setExpireNode(ExpireNode.newBuilder().setNode(C).setLeft(true)));
+    tree.expire(C);
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    try (var writer = new SnapshotWriter(new ReentrantReadWriteLock(), tree.namespace, 100)) {
+      writer.writeTo(out);
+    }
+
+    Namespace restored = SnapshotReader.read(new ByteArrayInputStream(out.toByteArray()));
+
+    Query counts = Query.newBuilder().setFileCounts(FileCountsQuery.getDefaultInstance()).build();
+    assertThat(restored.query(counts).getFileGroups().getSilentHostsList()).containsExactly(B);
   }
 
   @Test

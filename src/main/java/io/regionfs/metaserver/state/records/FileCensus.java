@@ -102,6 +102,9 @@ public final class FileCensus {
       if (!member.isLiving() && inodes.delegations().holdsAny(member.id())) {
         answer.addAbsentWithDirectories(member.id());
       }
+      if (member.isSilentHost()) {
+        answer.addSilentHosts(member.id());
+      }
     }
     return Reply.newBuilder().setFileGroups(answer).build();
   }

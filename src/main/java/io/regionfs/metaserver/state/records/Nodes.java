@@ -58,6 +58,12 @@ public final class Nodes {
     /** The time when the node left or its lease expired; 0 while it lives. */
     private long ended;
 
+    /**
+     * Whether its lease has expired, and it has not left. This is only reported, and not in the
+     * fingerprint, because the snapshots of 0.10.0 lack it.
+     */
+    private boolean silent;
+
     private Member(int id, AddNode identity) {
       this.id = id;
       this.identity = identity;
@@ -73,6 +79,11 @@ public final class Nodes {
 
     public boolean isLiving() {
       return living;
+    }
+
+    /** Whether it is a host that has ended without leaving. */
+    public boolean isSilentHost() {
+      return silent && !identity.getProgram();
     }
 
     /** The command that ends its lapsed writes, unless it joins or ends first. */
@@ -122,6 +133,7 @@ public final class Nodes {
     known.identity = identity;
     known.living = true;
     known.ended = 0;
+    known.silent = false;
     known.reportsReopening =
         identity.hasLostLeases() && now.revision() >= Revision.KEEPS_LAPSED_WRITES;
     return known;
@@ -288,8 +300,11 @@ public final class Nodes {
     return null;
   }
 
-  public void expire(int id, long now) {
+  public void expire(int id, boolean left, long now) {
     Member member = byId.get(id);
+    if (member != null) {
+      member.silent = !left && (member.living || member.silent);
+    }
     if (member != null && member.living) {
       member.living = false;
       member.ended = now;
@@ -415,6 +430,7 @@ public final class Nodes {
               .setIdentity(member.identity)
               .setLiving(member.living)
               .setEnded(member.ended)
+              .setSilent(member.silent)
               .setReportsReopening(member.reportsReopening)
               .addAllLapsedWrites(lapsedWrites.filesOf(member.id))
               .build());
@@ -427,6 +443,7 @@ public final class Nodes {
     Member member = put(new Member(record.getNode(), record.getIdentity()));
     member.living = record.getLiving();
     member.ended = record.getEnded();
+    member.silent = record.getSilent();
     member.reportsReopening = record.getReportsReopening();
     record.getLapsedWritesList().forEach(file -> lapsedWrites.add(member.id, file));
   }
