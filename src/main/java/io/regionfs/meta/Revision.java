@@ -53,6 +53,9 @@ public final class Revision {
   /** An origin's file in a writable cache can be opened for writing, and is copied in place. */
   public static final int COPIES_UP_IN_PLACE = 7;
 
+  /** A file that was last reported as empty is unsettled when its holder's journal is given up. */
+  public static final int DOUBTS_EMPTY_FILES = 7;
+
   public static final int LATEST = 7;
 
   private Revision() {}

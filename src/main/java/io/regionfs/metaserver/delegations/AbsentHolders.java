@@ -1,5 +1,6 @@
 package io.regionfs.metaserver.delegations;
 
+import io.regionfs.meta.Revision;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.term.Alarm;
 import io.regionfs.metaserver.term.Proposals;
@@ -79,15 +80,17 @@ public final class AbsentHolders {
 
   private void release(int node) {
     LOG.warn(
-        "Node {} has been away for {} s: releasing its directories without its last changes",
+        "Node {} ({}) has been away for {} s: releasing its directories without its last changes",
         node,
+        term.names().nodes().nameOf(node),
         releaseAfter.toSeconds());
     propose(Delegated.newBuilder().setAllReturned(true), node);
   }
 
   private void propose(Delegated.Builder inPlaceOfNode, int node) {
     inPlaceOfNode.setNode(node).setIfAbsent(true);
-    proposals.proposeUnanswered(Operation.newBuilder().setDelegated(inPlaceOfNode).build());
+    proposals.proposeUnanswered(
+        Operation.newBuilder().setDelegated(inPlaceOfNode).build(), Revision.LATEST);
   }
 
   /** Adds to the counts of files how long the directories of absent nodes still wait. */

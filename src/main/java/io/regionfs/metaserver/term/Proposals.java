@@ -84,9 +84,7 @@ public final class Proposals {
             .setClientId(request.getClientId())
             .setSequence(request.getSequence())
             .setAcknowledged(request.getAcknowledged())
-            .setRevision(
-                Math.min(
-                    request.getRevision(), VersionGate.revision(term.names().clusterVersion())))
+            .setRevision(allowed(request.getRevision()))
             .setOperation(operation);
     CompletableFuture<Reply> outcome = propose(command);
     return isTaken(outcome)
@@ -101,13 +99,22 @@ public final class Proposals {
   }
 
   /** Proposes a command of the service itself. A failure is only logged. */
-  @SuppressWarnings("FutureReturnValueIgnored") // logged
   public void proposeUnanswered(Operation operation) {
-    propose(operation)
+    proposeUnanswered(operation, 0);
+  }
+
+  /** The same by the rules of a {@link Revision}, as far as all replicas know them. */
+  @SuppressWarnings("FutureReturnValueIgnored") // logged
+  public void proposeUnanswered(Operation operation, int revision) {
+    propose(Command.newBuilder().setOperation(operation).setRevision(allowed(revision)))
         .exceptionally(failure -> {
           LOG.debug("{} was not carried out", operation.getOperationCase(), failure);
           return FixedReplies.DONE;
         });
+  }
+
+  private int allowed(int revision) {
+    return Math.min(revision, VersionGate.revision(term.names().clusterVersion()));
   }
 
   /** Has an open for reading on behalf of a node enter the log before the next command. */

@@ -77,7 +77,7 @@ public final class DelegatedCommands {
       return FixedReplies.DONE;
     }
     if (batch.getJournal() == 0) {
-      returnOfEarlierRun(batch);
+      returnOfEarlierRun(batch, revision);
       return FixedReplies.DONE;
     }
     Delegations.Holder holder = delegations.holderOf(batch.getNode());
@@ -242,12 +242,12 @@ public final class DelegatedCommands {
   }
 
   /** Directories of an earlier run, whose journal nobody has, are returned without one. */
-  private void returnOfEarlierRun(Delegated batch) {
+  private void returnOfEarlierRun(Delegated batch, int revision) {
     if (batch.getIfAbsent() && batch.hasAllowances()) {
       inodes.quotas().hosts().end(batch.getNode());
     }
     if (batch.getAllReturned()) {
-      unsettleDistantFiles(batch.getNode());
+      unsettleFiles(batch.getNode(), revision);
       release(batch.getNode());
       return;
     }
@@ -255,14 +255,19 @@ public final class DelegatedCommands {
     returnTrees(batch);
   }
 
-  /** The node may have written files of other homes, and the opens are lost with its journal. */
-  private void unsettleDistantFiles(int node) {
+  /**
+   * The node may have written files, and the opens are lost with its journal. Only the home can
+   * tell the size of such a file. That matters for other homes, which outlive the node, and for a
+   * file that seems empty, because its readers would not notice that its home is lost.
+   */
+  private void unsettleFiles(int node, int revision) {
     if (!delegations.mayHaveLostCommands(node)) {
       return;
     }
     for (long id : delegations.of(node).filter(delegations::isHeldSingly).toArray()) {
       Inode file = inodes.get(id);
-      if (file.home() != 0 && file.home() != node && !Seals.isSealed(file)) {
+      boolean seemsEmpty = file.shownSize() == 0 && revision >= Revision.DOUBTS_EMPTY_FILES;
+      if (file.home() != 0 && (file.home() != node || seemsEmpty) && !Seals.isSealed(file)) {
         inodes.touch(file);
         file.setAtHome(true);
       }
