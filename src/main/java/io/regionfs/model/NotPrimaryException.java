@@ -21,15 +21,17 @@ public final class NotPrimaryException extends FsException {
   }
 
   public NotPrimaryException(InodeId inode, long version, boolean onArrival) {
-    super(
-        Errno.EIO,
+    this(
         version == UNKNOWN
             ? "region " + inode + " is lost: its home does not have it"
-            : "region "
-                + inode
-                + " is at another host since version "
-                + version
-                + " of its layout");
+            : "region " + inode + " is at another host since version " + version + " of its layout",
+        inode,
+        version,
+        onArrival);
+  }
+
+  private NotPrimaryException(String detail, InodeId inode, long version, boolean onArrival) {
+    super(Errno.EIO, detail);
     this.inode = inode;
     this.version = version;
     this.onArrival = onArrival;
@@ -46,6 +48,15 @@ public final class NotPrimaryException extends FsException {
   /** The same refusal with another {@link #isOnArrival}. */
   public NotPrimaryException onArrival(boolean known) {
     return new NotPrimaryException(inode, version, known);
+  }
+
+  /** The same refusal for a program, once it is certain that this host has lost the part. */
+  public NotPrimaryException lostAt(String host) {
+    return new NotPrimaryException(
+        "file " + inode + " is lost: " + host + " does not have its bytes",
+        inode,
+        version,
+        onArrival);
   }
 
   public InodeId inode() {

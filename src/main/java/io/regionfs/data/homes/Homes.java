@@ -310,7 +310,7 @@ public final class Homes implements AutoCloseable {
       }
       if (!warned && waited.compareTo(WORTH_A_WARNING) > 0) {
         warned = true;
-        LOG.warn("Still waiting for node {}: {}", home, failure.getMessage());
+        LOG.warn("Still waiting for {}: {}", host.name(), failure.getMessage());
       }
       boolean busy = failure instanceof FsException;
       // The first failure is often only a withdrawn key: no pause before the first repetition.

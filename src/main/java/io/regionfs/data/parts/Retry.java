@@ -143,7 +143,9 @@ final class Retry {
     boolean mayPass =
         used && !(failure instanceof NotPrimaryException) && !isLaterThan(REFUSED_AFTER_USE_NANOS);
     if (refusals >= MOST_REFUSALS && !mayPass) {
-      throw failure; // the part has not moved: it is lost
+      throw failure instanceof NotPrimaryException refusal // the part has not moved: it is lost
+          ? refusal.lostAt(metadata.node(now.part(failed.part()).primary()).name())
+          : failure;
     }
     if (refusals == 2 && failure instanceof NotPrimaryException) {
       remindOfRole(now.part(failed.part()).primary());

@@ -285,7 +285,11 @@ public final class NodeMembership {
 
   /** Ends the membership of a node whose lease has expired. */
   public void expireSilent(int node) {
-    LOG.warn("Node {} was silent for {}: its opens end", node, leases.length());
+    LOG.warn(
+        "Node {} ({}) was silent for {}: its opens end",
+        node,
+        names.nodes().nameOf(node),
+        leases.length());
     failedStarts.onEnded(node);
     var _ = expire(node, false).whenComplete((reply, failure) -> reportFailure(node, failure));
   }
