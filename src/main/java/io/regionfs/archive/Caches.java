@@ -157,18 +157,19 @@ public final class Caches {
    */
   public record Listing(List<FilesAt.Entry> entries, boolean onlyNew) {}
 
-  /** With the origin's entries. */
+  /** With the origin's entries. EIO if the listing could lack names. */
   public static Listing listAll(int descriptor) throws SystemCallException {
+    MountAttributes.requireCurrent(descriptor, ".");
     return new Listing(FilesAt.list(descriptor), false);
   }
 
   /**
    * The metadata service knows the new names, so the origin's are not listed. EOPNOTSUPP during an
-   * upgrade.
+   * upgrade, and EIO as {@link #listAll}.
    */
   public static Listing list(int descriptor) throws SystemCallException {
-    if (FilesAt.xattr(descriptor, "regionfs.origin") == null) {
-      return listAll(descriptor);
+    if (FilesAt.xattr(descriptor, "regionfs.origin") == null) { // it is current, too
+      return new Listing(FilesAt.list(descriptor), false);
     }
     List<FilesAt.Entry> entries = new ArrayList<>();
     long next = 0;

@@ -1,6 +1,8 @@
 package io.regionfs.archive;
 
+import io.regionfs.model.Errno;
 import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -15,6 +17,7 @@ import org.jspecify.annotations.Nullable;
 public final class MountAttributes {
   private static final String VERSION = "user.regionfs.version";
   private static final String HOSTS = "user.regionfs.hosts";
+  private static final String DEPENDS_ON = "regionfs.depends_on";
   private static final Pattern HOST = Pattern.compile("(?m)^(here|there) (\\d{1,18}) (.+)$");
 
   /** A host that takes new files. */
@@ -37,6 +40,35 @@ public final class MountAttributes {
   static boolean hasVersion(DeepPath file) throws SystemCallException {
     byte[] version = FilesAt.xattr(file.directory(), file.path(), VERSION);
     return version != null && version.length > 0;
+  }
+
+  /**
+   * EIO if the file is delegated to an absent host. Its attributes and entries are then those that
+   * were reported last. Otherwise a later listing has all names that were made before this call.
+   */
+  public static void requireCurrent(int directory, String path) throws SystemCallException {
+    try {
+      var _ = Caches.isOfOrigin(directory, path); // any stored attribute but an ACL would do
+    } catch (SystemCallException e) {
+      if (e.errno() == Errno.EIO.code()) {
+        throw e;
+      }
+    }
+  }
+
+  /** The message of a failed call on a file. For EIO, it names the hosts that the file needs. */
+  public static String reason(int root, String name, SystemCallException failure) {
+    return failure.getMessage() + (failure.errno() == Errno.EIO.code() ? needs(root, name) : "");
+  }
+
+  /** Names the hosts that a file needs, after a space and in brackets. Empty if none is known. */
+  public static String needs(int root, String name) {
+    try {
+      String hosts = attribute(root, name.isEmpty() ? "." : name, DEPENDS_ON);
+      return hosts == null ? "" : " (it depends on " + NativeText.shown(hosts) + ")";
+    } catch (SystemCallException e) {
+      return ""; // the caller reports its own failure
+    }
   }
 
   /** Empty if the file has none. */

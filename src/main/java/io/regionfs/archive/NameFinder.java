@@ -106,7 +106,8 @@ public record NameFinder(
     try {
       return list(directory);
     } catch (SystemCallException e) {
-      progress.problem(directory, "its contents are missing: " + e.getMessage());
+      progress.problem(
+          directory, "its contents are missing: " + MountAttributes.reason(root, directory, e));
       return List.of();
     }
   }

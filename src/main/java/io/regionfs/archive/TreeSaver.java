@@ -156,7 +156,7 @@ public final class TreeSaver implements AutoCloseable {
           finding.get();
         }
       } catch (ExecutionException e) {
-        throw new IOException("its files could not be listed: " + reason(e), e);
+        throw new IOException("its files could not be listed: " + reason("", e), e);
       }
     }
   }
@@ -202,7 +202,7 @@ public final class TreeSaver implements AutoCloseable {
     try {
       start = reading.get();
     } catch (ExecutionException e) {
-      progress.problem(name, "it is missing: " + reason(e));
+      progress.problem(name, "it is missing: " + reason(name, e));
       return;
     }
     try (SavedFile file = start.file) {
@@ -307,7 +307,7 @@ public final class TreeSaver implements AutoCloseable {
         bytes = reading.remove().get();
       } catch (ExecutionException e) {
         awaitAll(reading);
-        return reason(e);
+        return reason(file.described().name(), e);
       }
       written.update(bytes);
       writer.write(ByteBuffer.wrap(bytes));
@@ -345,10 +345,10 @@ public final class TreeSaver implements AutoCloseable {
     return parts;
   }
 
-  private static String reason(ExecutionException e) {
+  private String reason(String name, ExecutionException e) {
     Throwable cause = e.getCause();
     return cause instanceof SystemCallException failure
-        ? failure.getMessage()
+        ? MountAttributes.reason(root, name, failure)
         : String.valueOf(cause);
   }
 

@@ -7,6 +7,7 @@ import io.regionfs.archive.FileChangedException;
 import io.regionfs.archive.FileNames;
 import io.regionfs.archive.LostStores;
 import io.regionfs.archive.LostStores.Loss;
+import io.regionfs.archive.MountAttributes;
 import io.regionfs.archive.Progress;
 import io.regionfs.archive.snapshot.Databases;
 import io.regionfs.archive.snapshot.FileStatus;
@@ -49,7 +50,10 @@ final class MissingFiles {
   /** Some of the busy files. */
   private final Set<String> torn = new TreeSet<>();
 
-  /** The names that show no attributes or entries, as a dead host's directories do for a while. */
+  /**
+   * The names that show no current attributes or entries, as a dead host's directories do for a
+   * while.
+   */
   Set<String> blocked() {
     return Set.copyOf(blocked);
   }
@@ -92,7 +96,7 @@ final class MissingFiles {
     for (String name : marked(Loss.REFUSED)) {
       if (last.entries().stream().anyMatch(entry -> entry.name().equals(name))
           || FileStatus.of(root, name).filter(FileStatus::isWritten).isPresent()) {
-        throw failure(name);
+        throw failure(root, name);
       }
     }
   }
@@ -222,14 +226,14 @@ final class MissingFiles {
         .collect(toSet());
   }
 
-  IOException failure(String name) {
+  IOException failure(int root, String name) {
     if (incomplete.containsKey(name)) {
       return new IOException(LostStores.text("", incomplete));
     }
-    return Objects.requireNonNullElse(busy.get(name), new LostFileException(name));
+    return Objects.requireNonNullElse(busy.get(name), new LostFileException(root, name));
   }
 
-  void warn(Manifest written, Progress progress) {
+  void warn(int root, Manifest written, Progress progress) {
     Set<String> stored = Lists.setOf(written.entries(), Manifest.Entry::name);
     doubtful.forEach(name -> progress.warning(name, LostStores.DURING_UPGRADE));
     for (String name : torn()) {
@@ -238,16 +242,16 @@ final class MissingFiles {
     }
     for (String name : missing()) {
       String result = stored.contains(name) ? "its last stored copy is kept" : "it is left out";
-      progress.warning(name, whyMissing(name) + ", so " + result);
+      progress.warning(name, whyMissing(root, name) + ", so " + result);
     }
   }
 
-  private String whyMissing(String name) {
+  private String whyMissing(int root, String name) {
     if (incomplete.containsKey(name)) {
       return "it may lack stores of a lost host that had mapped it";
     }
     return busy.containsKey(name) && !isLost(name)
         ? "it changes whenever it is read"
-        : "it cannot be read, as after the loss of its host";
+        : "it cannot be read, as after the loss of its host" + MountAttributes.needs(root, name);
   }
 }

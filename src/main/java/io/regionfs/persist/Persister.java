@@ -177,7 +177,7 @@ public final class Persister implements AutoCloseable {
         requireMayContinue(base, lineage);
         Outcome outcome = pass(base, lineage, sent);
         missing.requireNoneRefused();
-        missing.warn(outcome.manifest, sent);
+        missing.warn(lineage.directory(), outcome.manifest, sent);
         expectsLosses = missing.hasLost();
         return outcome;
       } catch (LostFileException e) {
@@ -370,7 +370,7 @@ public final class Persister implements AutoCloseable {
       List<String> markedSince = missing.findIncomplete(root, options.excluded);
       if (!markedSince.isEmpty()) { // the snapshot has them
         missing.requireNoneRefused();
-        throw new LostFileException(markedSince.get(0));
+        throw new LostFileException(root, markedSince.get(0));
       }
       missing.findDoubtful(root, snapshot.statuses(), areStoresWrittenBack);
       Manifest.Header header = header(base, source, root, snapshot);
@@ -407,7 +407,7 @@ public final class Persister implements AutoCloseable {
     assessor.activity.blocked = missing.blocked();
     Assessor.Verdict verdict = assessor.look(names, missing.since(), time, numberOf(base) + 1);
     if (verdict.lacking().isPresent()) {
-      throw missing.failure(verdict.lacking().get());
+      throw missing.failure(root, verdict.lacking().get());
     }
     Optional<Manifest> previous = base.flatMap(Generation::manifest);
     Stream<String> hosts = MountAttributes.hosts(root).stream().map(MountAttributes.Host::name);

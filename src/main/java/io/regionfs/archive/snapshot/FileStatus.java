@@ -6,6 +6,7 @@ import io.regionfs.archive.MountAttributes;
 import io.regionfs.archive.NameFinder;
 import io.regionfs.archive.Progress;
 import io.regionfs.archive.SavedFile;
+import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.SystemCallException;
@@ -37,11 +38,14 @@ public record FileStatus(String name, FileStat stat, String version, boolean isW
   private static Optional<FileStatus> ofAny(int root, String name) throws IOException {
     try (DeepPath at = DeepPath.of(root, name)) {
       FileStat stat = FilesAt.stat(at.directory(), at.path());
+      if (stat.isDirectory()) {
+        MountAttributes.requireCurrent(at.directory(), at.path());
+      }
       String version = stat.isFile() ? MountAttributes.version(root, name) : null;
       return Optional.of(
           new FileStatus(name, stat, Objects.requireNonNullElse(version, ""), "".equals(version)));
     } catch (SystemCallException e) {
-      HeldTree.requireRace(name, e);
+      HeldTree.requireRace(root, name, e);
       return Optional.empty();
     }
   }
@@ -73,7 +77,7 @@ public record FileStatus(String name, FileStat stat, String version, boolean isW
         new NameFinder(root, Exclusions.NONE, new Progress()).findNew(name, any -> true, any -> {});
       }
     } catch (SystemCallException e) {
-      return TreeSnapshot.unreadable(name, e) instanceof LostFileException;
+      return e.errno() == Errno.EIO.code();
     }
     return false;
   }
@@ -81,7 +85,8 @@ public record FileStatus(String name, FileStat stat, String version, boolean isW
   /**
    * A directory and all that is below it, in no order, and not at one moment.
    *
-   * @param blocked gets the names that show no attributes, as those delegated to a dead host do
+   * @param blocked gets the names that show no current attributes, as those delegated to a dead
+   *     host do
    */
   public static Collection<FileStatus> below(
       int root, Exclusions excluded, Workers workers, Consumer<String> blocked) throws IOException {

@@ -99,7 +99,7 @@ public abstract sealed class HeldFile implements AutoCloseable
       try {
         file = file.reopened(root);
       } catch (SystemCallException e) {
-        HeldTree.requireRace(name(), e);
+        HeldTree.requireRace(root, name(), e);
         throw gone();
       }
       if (!isSameInode(FilesAt.stat(file.descriptor(), ""))) {
@@ -193,7 +193,7 @@ public abstract sealed class HeldFile implements AutoCloseable
       try {
         add(into, offset);
       } catch (SystemCallException e) {
-        throw TreeSnapshot.unreadable(name(), e);
+        throw TreeSnapshot.unreadable(root, name(), e);
       }
     }
 
@@ -231,7 +231,7 @@ public abstract sealed class HeldFile implements AutoCloseable
       try {
         verify(readRest());
       } catch (SystemCallException e) {
-        throw TreeSnapshot.unreadable(name(), e);
+        throw TreeSnapshot.unreadable(root, name(), e);
       }
     }
   }

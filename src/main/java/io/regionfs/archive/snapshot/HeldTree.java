@@ -102,7 +102,7 @@ final class HeldTree implements AutoCloseable {
           try {
             examine(file, changes);
           } catch (IOException e) {
-            requireRace(file.name(), e);
+            requireRace(root, file.name(), e);
             changes.others.add(file.name());
           }
         });
@@ -146,7 +146,7 @@ final class HeldTree implements AutoCloseable {
                 file.setHome(MountAttributes.home(root, name));
               }
             } catch (IOException e) {
-              requireRace(name, e);
+              requireRace(root, name, e);
             }
           });
     } finally {
@@ -164,7 +164,7 @@ final class HeldTree implements AutoCloseable {
         return file;
       }
     } catch (SystemCallException e) {
-      requireRace(name, e);
+      requireRace(root, name, e);
     }
     throw new FileChangedException(name, "was removed before it was saved");
   }
@@ -209,7 +209,7 @@ final class HeldTree implements AutoCloseable {
         replace(name, null);
       }
     } catch (SystemCallException e) {
-      requireRace(name, e);
+      requireRace(root, name, e);
     }
   }
 
@@ -234,10 +234,10 @@ final class HeldTree implements AutoCloseable {
   }
 
   /** Throws unless a program's change explains the failure. The next sweep finds that change. */
-  static void requireRace(String name, IOException failure) throws IOException {
+  static void requireRace(int root, String name, IOException failure) throws IOException {
     if (failure instanceof SystemCallException call) {
       if (name.isEmpty() || !RACES.contains(call.errno())) {
-        throw TreeSnapshot.unreadable(name, call);
+        throw TreeSnapshot.unreadable(root, name, call);
       }
     } else if (!(failure instanceof FileChangedException)) {
       throw failure;

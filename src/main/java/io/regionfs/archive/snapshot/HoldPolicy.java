@@ -122,7 +122,7 @@ public final class HoldPolicy {
       file.setHome(home);
       return Optional.of(file);
     } catch (SystemCallException e) {
-      HeldTree.requireRace(name, e);
+      HeldTree.requireRace(root, name, e);
       return Optional.empty();
     }
   }

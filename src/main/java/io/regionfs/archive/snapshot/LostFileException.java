@@ -1,5 +1,6 @@
 package io.regionfs.archive.snapshot;
 
+import io.regionfs.archive.MountAttributes;
 import io.regionfs.posix.NativeText;
 import java.io.IOException;
 
@@ -7,9 +8,11 @@ import java.io.IOException;
 public final class LostFileException extends IOException {
   private static final long serialVersionUID = 1;
 
-  public LostFileException(String name) {
+  public LostFileException(int root, String name) {
     super(
         (name.isEmpty() ? "the directory" : NativeText.shown(name))
-            + " cannot be read: Input/output error: if its host is only slow or cut off, wait for it; if the host is lost, save again; if the directory has an earlier checkpoint, you can move the one that the file belongs to out of the directory; otherwise persist nothing, and the next job or 'regionfs load' gets the last stored one");
+            + " cannot be read: Input/output error"
+            + MountAttributes.needs(root, name)
+            + ": if its host is only slow or cut off, wait for it; if the host is lost, save again; if the directory has an earlier checkpoint, you can move the one that the file belongs to out of the directory; otherwise persist nothing, and the next job or 'regionfs load' gets the last stored one");
   }
 }

@@ -30,7 +30,7 @@ public final class TornFile extends HeldFile {
       }
       stat = now;
     } catch (SystemCallException e) {
-      throw TreeSnapshot.unreadable(name(), e);
+      throw TreeSnapshot.unreadable(root, name(), e);
     }
   }
 

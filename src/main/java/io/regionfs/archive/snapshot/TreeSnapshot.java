@@ -86,7 +86,7 @@ public final class TreeSnapshot implements AutoCloseable {
     TreeSnapshot snapshot = new TreeSnapshot(root, excluded, policy, workers);
     try {
       snapshot.tree.openAll();
-      snapshot.sumAhead();
+      snapshot.sumAhead(root);
       snapshot.findMoment();
       snapshot.describe(root);
       return snapshot;
@@ -102,14 +102,14 @@ public final class TreeSnapshot implements AutoCloseable {
   }
 
   /** Bytes that are the same before and after the moment are right, whatever the times say. */
-  private void sumAhead() throws IOException {
+  private void sumAhead(int root) throws IOException {
     workers.forEach(
         sampled(firstNames()),
         file -> {
           try {
             file.sum();
           } catch (IOException e) {
-            HeldTree.requireRace(file.name(), e);
+            HeldTree.requireRace(root, file.name(), e);
           }
         });
   }
@@ -285,7 +285,7 @@ public final class TreeSnapshot implements AutoCloseable {
           try {
             file.sumRest();
           } catch (SystemCallException e) {
-            throw unreadable(file.name(), e);
+            throw unreadable(root, file.name(), e);
           }
         });
     StripedDirectories striped = new StripedDirectories();
@@ -316,9 +316,9 @@ public final class TreeSnapshot implements AutoCloseable {
     members.sort(Comparator.comparing(member -> member.file().name()));
   }
 
-  static IOException unreadable(String name, SystemCallException cause) {
+  static IOException unreadable(int root, String name, SystemCallException cause) {
     if (cause.errno() == Errno.EIO.code()) {
-      return new LostFileException(name);
+      return new LostFileException(root, name);
     }
     String remedy = "";
     if (cause.errno() == Errno.EMFILE.code()) {

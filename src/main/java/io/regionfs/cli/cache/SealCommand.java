@@ -184,8 +184,9 @@ public final class SealCommand implements Callable<Integer> {
       if (isOtherMount(directory) || passesOver(directory)) {
         return FileVisitResult.SKIP_SUBTREE;
       }
+      int known = blocked.size();
       seal(directory, true);
-      return FileVisitResult.CONTINUE;
+      return blocked.size() > known ? FileVisitResult.SKIP_SUBTREE : FileVisitResult.CONTINUE;
     }
 
     @Override

@@ -5,12 +5,14 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ControlClient;
 import io.regionfs.admin.ControlCommand;
 import io.regionfs.admin.FileMessages;
+import io.regionfs.archive.MountAttributes;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.NativeText;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -38,11 +40,18 @@ public final class BlockedArguments {
 
   private static Optional<Blocked> examine(Path path) {
     try {
-      var _ = Files.readAttributes(path, BasicFileAttributes.class);
+      var _ = currentRealPath(path);
       return Optional.empty();
     } catch (IOException e) {
       return causeOf(path, e);
     }
+  }
+
+  /** As {@link Path#toRealPath}, but fails for a blocked path, which stat(2) still finds. */
+  static Path currentRealPath(Path path) throws IOException {
+    Path real = path.toRealPath();
+    MountAttributes.requireCurrent(FilesAt.AT_FDCWD, NativeText.of(real.toString()));
+    return real;
   }
 
   /** Empty if the call on this path has failed for another cause, or the node does not say. */

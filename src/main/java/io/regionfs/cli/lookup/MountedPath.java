@@ -35,7 +35,7 @@ public record MountedPath(RunningMounts.Entry node, Path path) {
    */
   public static MountedPath of(Path given) {
     try {
-      Path real = given.toRealPath();
+      Path real = BlockedArguments.currentRealPath(given);
       return new MountedPath(nodeAbove(real), real);
     } catch (IOException e) {
       throw failure(given, e);

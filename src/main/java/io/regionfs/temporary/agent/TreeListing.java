@@ -4,6 +4,7 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.archive.Caches;
 import io.regionfs.archive.FileNames;
 import io.regionfs.archive.LostStores;
+import io.regionfs.archive.MountAttributes;
 import io.regionfs.archive.OwnDirectories;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
@@ -168,7 +169,7 @@ final class TreeListing {
   private List<FilesAt.Entry> entries(int directory, String name, String root)
       throws SystemCallException {
     if (!source.lastCopy() || (isInCache && root.equals("."))) {
-      return FilesAt.list(directory);
+      return Caches.listAll(directory).entries();
     }
     Caches.Listing listing = Caches.list(directory);
     if (listing.onlyNew()) {
@@ -185,7 +186,9 @@ final class TreeListing {
     if (!source.lastCopy() && !name.equals(".") && VANISHED.contains(failure.errno())) {
       vanished.add(name);
     } else {
-      failures.add("cannot %s %s: %s".formatted(verb, shown(name), failure.getMessage()));
+      failures.add(
+          "cannot %s %s: %s"
+              .formatted(verb, shown(name), MountAttributes.reason(top, name, failure)));
     }
   }
 
