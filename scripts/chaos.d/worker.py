@@ -383,7 +383,7 @@ def registers():
         path = os.path.join(directory, kind, place)
         try:
             # What follows is about this directory, also if another mount replaces its own.
-            parent = os.open(path, os.O_DIRECTORY) if os.path.isdir(path) else make_directory(path)
+            parent = current(os.open(path, os.O_DIRECTORY) if os.path.isdir(path) else make_directory(path))
             if action == set_register:
                 os.symlink(value, "new-" + value, dir_fd=parent)
         except OSError as error:
@@ -397,6 +397,17 @@ def registers():
         finally:
             os.close(parent)
         yield
+
+
+def current(parent):
+    """Fails for a blocked directory, which shows old names. Otherwise no later answer is older than this call."""
+    try:
+        os.getxattr(parent, "user.unset")
+    except OSError as error:
+        if error.errno != errno.ENODATA:
+            os.close(parent)
+            raise
+    return parent
 
 
 def make_directory(path):

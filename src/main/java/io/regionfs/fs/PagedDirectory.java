@@ -1,6 +1,7 @@
 package io.regionfs.fs;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.meta.LastReportedException;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Metadata;
 import io.regionfs.meta.Metadata.DirectoryPage;
@@ -21,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A listing begins with its first read, because the kernel does not report a rewinddir(3) before
  * that. It leaves out names that are added later, so it ends whatever the reader creates or
- * renames.
+ * renames. A directory that is delegated to an absent host lists the names that it has reported.
  */
 final class PagedDirectory implements OpenDirectory {
   private static final long DOT = 1;
@@ -49,7 +50,12 @@ final class PagedDirectory implements OpenDirectory {
 
   /** ENOTDIR. EACCES, also for root, for a directory of a cache that the origin does not list. */
   static PagedDirectory open(Metadata metadata, InodeId directory) {
-    Attributes attributes = metadata.attributes(directory);
+    Attributes attributes;
+    try {
+      attributes = metadata.attributes(directory);
+    } catch (LastReportedException e) {
+      attributes = e.attributes();
+    }
     if (attributes.type() != FileType.DIRECTORY) {
       throw new FsException(Errno.ENOTDIR, "inode " + directory + " is no directory");
     }
@@ -63,6 +69,8 @@ final class PagedDirectory implements OpenDirectory {
     try {
       byte[] name = Metadata.ORIGIN.getBytes(StandardCharsets.UTF_8);
       return Messages.isClosed(metadata.xattr(directory, name));
+    } catch (LastReportedException _) {
+      return false; // an origin's directories are not delegated
     } catch (FsException e) {
       if (e.errno() != Errno.ENODATA) {
         throw e;
@@ -115,7 +123,7 @@ final class PagedDirectory implements OpenDirectory {
         return page;
       }
     }
-    DirectoryPage fetched = metadata.list(directory, position);
+    DirectoryPage fetched = fetch(position);
     synchronized (lock) {
       if (limit == 0) {
         limit = fetched.nextCookie();
@@ -123,6 +131,14 @@ final class PagedDirectory implements OpenDirectory {
       Page page = new Page(position, below(limit, fetched));
       kept = page;
       return page;
+    }
+  }
+
+  private DirectoryPage fetch(long position) {
+    try {
+      return metadata.list(directory, position);
+    } catch (LastReportedException e) {
+      return e.page();
     }
   }
 

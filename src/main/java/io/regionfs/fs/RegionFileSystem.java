@@ -1,7 +1,5 @@
 package io.regionfs.fs;
 
-import java.util.function.Supplier;
-import io.regionfs.fs.inodes.CopyUps;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.MustBeClosed;
 import com.google.protobuf.ByteString;
@@ -9,6 +7,7 @@ import io.regionfs.data.Regions;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.data.words.WordWaits;
 import io.regionfs.fs.FileSystem.ForgetListener;
+import io.regionfs.fs.inodes.CopyUps;
 import io.regionfs.fs.inodes.EmptyFiles;
 import io.regionfs.fs.inodes.ExportedFiles;
 import io.regionfs.fs.inodes.FileAttributes;
@@ -31,6 +30,7 @@ import io.regionfs.fs.xattrs.Placement;
 import io.regionfs.fs.xattrs.SealAttribute;
 import io.regionfs.fs.xattrs.WordAttribute;
 import io.regionfs.meta.EvictionCalls;
+import io.regionfs.meta.LastReportedException;
 import io.regionfs.meta.Metadata;
 import io.regionfs.meta.NewInode;
 import io.regionfs.model.AttributeChange;
@@ -128,7 +128,8 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     this.evictor = new TwinEvictor(environment, options.twinBytes());
     this.copyUps = new CopyUps(environment, metadata, regions, options.replicas());
     this.inodes =
-        new OpenInodes(environment, metadata, regions, policy, evictor, copyUps, options.accessTimes());
+        new OpenInodes(
+            environment, metadata, regions, policy, evictor, copyUps, options.accessTimes());
     this.emptyFiles = new EmptyFiles(inodes, regions);
     this.keptPages = new PageCoherence(environment, metadata, regions, inodes, self, coherence);
     this.words = new FileWords.Host(metadata, new WordWaits(environment), keptPages);
@@ -167,7 +168,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
 
   @Override
   public Attributes lookup(InodeId parent, Name name) {
-    return directories.lookedUp(attributes.merged(metadata.lookup(parent, name)));
+    return directories.lookedUp(attributes.lookup(parent, name));
   }
 
   @Override
@@ -184,8 +185,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public Attributes attributes(InodeId inode) {
     try {
-      return withRoom(
-          directories.orRemoved(inode, () -> attributes.merged(metadata.attributes(inode))));
+      return withRoom(directories.orRemoved(inode, () -> attributes.of(inode)));
     } catch (FsException e) {
       throw inodes.orStale(inode, e);
     }
@@ -266,7 +266,9 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
 
   /** Whether a change was refused because the inode is a file or link in a writable cache. */
   private boolean needsCopyUp(InodeId inode, FsException refusal) {
-    return refusal.errno() == Errno.EROFS && metadata.attributes(inode).type() != FileType.DIRECTORY && copyUps.isChangeable(inode);
+    return refusal.errno() == Errno.EROFS
+        && metadata.attributes(inode).type() != FileType.DIRECTORY
+        && copyUps.isChangeable(inode);
   }
 
   /** ENOENT if the origin has another version, which has the name now. */
@@ -280,7 +282,11 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
 
   @Override
   public byte[] readLink(InodeId symlink) {
-    return metadata.readLink(symlink);
+    try {
+      return metadata.readLink(symlink);
+    } catch (LastReportedException e) {
+      return e.value();
+    }
   }
 
   @Override
@@ -485,7 +491,8 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
       hold = inodes.open(inode, true);
     }
     if (hold.inode().hasOrigin()) {
-      new OriginOpens(environment, metadata).prepare(hold, paged, flags.write() && flags.truncate());
+      new OriginOpens(environment, metadata)
+          .prepare(hold, paged, flags.write() && flags.truncate());
     }
     return file(hold, flags, keepsPages, caller);
   }

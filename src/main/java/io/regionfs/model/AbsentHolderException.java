@@ -1,7 +1,7 @@
 package io.regionfs.model;
 
 /** EIO: a call needs an inode that is delegated to a host whose lease has ended. */
-public final class AbsentHolderException extends FsException {
+public class AbsentHolderException extends FsException {
   private final String host;
 
   public AbsentHolderException(String detail, String host) {

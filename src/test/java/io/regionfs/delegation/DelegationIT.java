@@ -78,7 +78,8 @@ class DelegationIT extends SharedCluster {
   void aHostThatWillNotComeBackIsReleased() throws Exception {
     Path seen = cluster.mnt(2).resolve("lost");
     List<String> made = new ArrayList<>(makeFilesAndKill("lost"));
-    assertThatThrownBy(() -> names(seen))
+    assertThat(names(seen)).contains("file-0");
+    assertThatThrownBy(() -> Files.readString(seen.resolve("file-0")))
         .isInstanceOf(FileSystemException.class)
         .hasMessageContaining("Input/output error");
     Shell.Result released =

@@ -2,6 +2,7 @@ package io.regionfs.simulation;
 
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
+import io.regionfs.metaserver.state.StateView;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
@@ -14,9 +15,12 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongPredicate;
@@ -38,6 +42,7 @@ final class Directory {
 
   private final String path;
   private final Scheduler scheduler;
+  private final Consensus consensus;
   private final boolean syncs;
   private final History history;
   private final boolean valueIsGroup;
@@ -51,17 +56,26 @@ final class Directory {
   /** The holder's processes at the last time that it had no lease. */
   private List<SimulatedProcess> ofAbsentHolder = List.of();
 
+  /** The queries in progress that may be answered with what an absent holder has reported. */
+  private final Map<Object, Look> looks = new LinkedHashMap<>();
+
+  /**
+   * @param reported the committed states of the inode while its holder was away during the query
+   */
+  private record Look(InodeId inode, Set<Long> reported) {}
+
   /** What a call has seen, and what that says of the state. */
   private record Result(String text, LongUnaryOperator effect) {}
 
   /**
    * @param syncs whether each change is followed by {@code fsync}
    */
-  Directory(String path, InodeId inode, Scheduler scheduler, boolean syncs) {
+  Directory(String path, InodeId inode, SimulatedCluster cluster, boolean syncs) {
     this.syncs = syncs;
     this.path = path;
     this.inode = inode;
-    this.scheduler = scheduler;
+    this.scheduler = cluster.scheduler;
+    this.consensus = cluster.consensus;
     this.history = new History(path, scheduler);
     this.valueIsGroup = scheduler.oneIn(2);
   }
@@ -208,17 +222,19 @@ final class Directory {
         path + ": look up " + NAMES.get(place),
         LongUnaryOperator.identity(),
         Map.of(Errno.ENOENT, seen(state -> get(state, place) == 0)),
-        () -> {
-          if (scheduler.oneIn(2)) { // as the kernel does
-            var _ = node.calls().attributes(inode);
-            if (node.files().wasAbsent(inode, NAMES.get(place))) {
-              throw new FsException(Errno.ENOENT, "no such name");
-            }
-          }
-          Attributes file = node.calls().lookup(inode, NAMES.get(place));
-          found.add(file);
-          return new Result("" + file.uid(), seen(state -> get(state, place) == file.uid()));
-        });
+        orLastReported(
+            inode,
+            () -> {
+              if (scheduler.oneIn(2)) { // as the kernel does
+                var _ = node.calls().attributes(inode);
+                if (node.files().wasAbsent(inode, NAMES.get(place))) {
+                  throw new FsException(Errno.ENOENT, "no such name");
+                }
+              }
+              Attributes file = node.calls().lookup(inode, NAMES.get(place));
+              found.add(file);
+              return new Result("" + file.uid(), seen(state -> get(state, place) == file.uid()));
+            }));
     return found.stream().findAny();
   }
 
@@ -229,14 +245,16 @@ final class Directory {
         path + ": list",
         LongUnaryOperator.identity(),
         Map.of(),
-        () -> {
-          List<Name> names = Programs.list(node, inode);
-          boolean first = names.contains(NAMES.get(0));
-          boolean second = names.contains(NAMES.get(1));
-          return new Result(
-              names.toString(),
-              seen(state -> (get(state, 0) != 0) == first && (get(state, 1) != 0) == second));
-        });
+        orLastReported(
+            inode,
+            () -> {
+              List<Name> names = Programs.list(node, inode);
+              boolean first = names.contains(NAMES.get(0));
+              boolean second = names.contains(NAMES.get(1));
+              return new Result(
+                  names.toString(),
+                  seen(state -> (get(state, 0) != 0) == first && (get(state, 1) != 0) == second));
+            }));
   }
 
   private void getValue(NodeHost.Node node, History of, String name, InodeId target) {
@@ -249,13 +267,55 @@ final class Directory {
         name + ": get",
         LongUnaryOperator.identity(),
         refusals,
-        () -> {
-          String value =
-              valueIsGroup
-                  ? "" + node.calls().attributes(target).gid()
-                  : new String(node.calls().xattr(target, ATTRIBUTE), StandardCharsets.UTF_8);
-          return new Result(value, seen(state -> get(state, VALUE) == Long.parseLong(value)));
-        });
+        orLastReported(
+            target,
+            () -> {
+              String value =
+                  valueIsGroup
+                      ? "" + node.calls().attributes(target).gid()
+                      : new String(node.calls().xattr(target, ATTRIBUTE), StandardCharsets.UTF_8);
+              return new Result(value, seen(state -> get(state, VALUE) == Long.parseLong(value)));
+            }));
+  }
+
+  /**
+   * While the holder of an inode is away, a query may show exactly the committed state. A refusal
+   * has no such excuse, so a name that the holder has made never gives ENOENT.
+   */
+  private Supplier<Result> orLastReported(InodeId target, Supplier<Result> query) {
+    return () -> {
+      Look look = new Look(target, new HashSet<>());
+      noteIfHolderIsAway(look);
+      Object key = new Object();
+      looks.put(key, look);
+      try {
+        Result result = query.get();
+        return look.reported.stream().anyMatch(state -> result.effect.applyAsLong(state) == state)
+            ? new Result(result.text + ", as last reported", LongUnaryOperator.identity())
+            : result;
+      } finally {
+        looks.remove(key);
+      }
+    };
+  }
+
+  private void noteIfHolderIsAway(Look look) {
+    NodeId away = consensus.holderOf(look.inode);
+    if (away.equals(NodeId.NONE) || consensus.isLiving(away)) {
+      return;
+    }
+    StateView view = consensus.view();
+    long group = view.state().attributesOf(look.inode.value()).getGid();
+    long state = set(0, VALUE, valueIsGroup ? group : 0);
+    for (int place = 0; place < NAMES.size(); place++) {
+      Optional<InodeId> file = view.find(look.inode, NAMES.get(place));
+      state =
+          set(
+              state,
+              place,
+              file.map(id -> view.state().attributesOf(id.value()).getUid()).orElse(0));
+    }
+    look.reported.add(state);
   }
 
   private String nameOf(Attributes file) {
@@ -333,6 +393,7 @@ final class Directory {
    * killed.
    */
   void noteHolder(SimulatedCluster cluster) {
+    looks.values().forEach(this::noteIfHolderIsAway);
     NodeId former = holder;
     holder = cluster.consensus.holderOf(inode);
     if (former.equals(NodeId.NONE)) {

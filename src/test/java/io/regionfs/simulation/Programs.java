@@ -178,8 +178,7 @@ final class Programs {
   private Files makeFiles(NodeHost.Node node) {
     for (String path : List.of("/d", "/e", "/f", "/d/g")) {
       InodeId parent = path.startsWith("/d/") ? directories.get(0).inode : InodeId.ROOT;
-      directories.add(
-          new Directory(path, make(node, parent, path), scheduler, features.needsSync()));
+      directories.add(new Directory(path, make(node, parent, path), cluster, features.needsSync()));
     }
     var _ = make(node, InodeId.ROOT, "/visited");
     InodeId limited = make(node, InodeId.ROOT, "/limited");

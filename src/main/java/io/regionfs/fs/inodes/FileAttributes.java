@@ -3,6 +3,7 @@ package io.regionfs.fs.inodes;
 import io.regionfs.data.OffsetChecks;
 import io.regionfs.data.Region;
 import io.regionfs.data.Regions;
+import io.regionfs.meta.LastReportedException;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.AttributeChange.Kill;
@@ -14,7 +15,9 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
 import io.regionfs.model.RegionStat;
+import io.regionfs.model.Seal;
 import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.time.Instant;
@@ -27,6 +30,9 @@ import org.slf4j.LoggerFactory;
  * written, its size and times come from its home. If the home is lost, the values that were
  * committed last are shown ({@link io.regionfs.fs.FileSystem#isSizeOutdated}). If the home is only
  * unreachable, the caller waits for it.
+ *
+ * <p>An inode that is delegated to an absent host shows what that host has reported last. Such a
+ * file looks like one whose home was lost during a write, because it may be one.
  *
  * <p>A new modification time is set at the home first, then at the service. The end of each write
  * session commits the home's value, so this value must never be older than the service's.
@@ -49,6 +55,51 @@ public final class FileAttributes {
     this.inodes = inodes;
   }
 
+  public Attributes of(InodeId inode) {
+    Attributes committed;
+    try {
+      committed = metadata.attributes(inode);
+    } catch (LastReportedException e) {
+      return ofAbsentHolder(e.attributes());
+    }
+    return merged(committed);
+  }
+
+  /** EIO instead of ENOENT in a directory that is delegated to an absent host. */
+  public Attributes lookup(InodeId parent, Name name) {
+    Attributes committed;
+    try {
+      committed = metadata.lookup(parent, name);
+    } catch (LastReportedException e) {
+      return ofReportedName(e);
+    }
+    return merged(committed);
+  }
+
+  /** The absent host may hold only the directory, so the inode is asked for by itself. */
+  private Attributes ofReportedName(LastReportedException lookup) {
+    try {
+      return of(lookup.attributes().inode());
+    } catch (FsException e) {
+      // The holder is back, and may have given the name to another inode.
+      throw e.errno() == Errno.ENOENT ? lookup : e;
+    }
+  }
+
+  private static Attributes ofAbsentHolder(Attributes reported) {
+    if (reported.type() != FileType.FILE) {
+      return reported;
+    }
+    return neverEmpty(
+        new Attributes(
+            reported.identity(),
+            reported.access(),
+            reported.links(),
+            reported.stat(),
+            reported.atime(),
+            new Attributes.Storage(reported.layout(), Seal.NONE, /* atHome= */ true)));
+  }
+
   /**
    * The attributes from the service. If the home is the authority on size and times, they are
    * replaced by the home's values.
@@ -62,15 +113,16 @@ public final class FileAttributes {
     return inodes.withAccessTime(merged);
   }
 
+  private Attributes withoutHome(Attributes committed) {
+    return committed.size() == 0 && isNotMadeYet(committed) ? committed : neverEmpty(committed);
+  }
+
   /**
    * A file that may have lost bytes must not pass as empty, because tar(1) and sendfile(2) do not
    * read such a file. So it shows one byte, which is never stored and whose read fails. It also
    * shows a page of memory, or {@code tar --sparse} would take it for a hole.
    */
-  private Attributes withoutHome(Attributes committed) {
-    if (committed.size() == 0 && isNotMadeYet(committed)) {
-      return committed;
-    }
+  private static Attributes neverEmpty(Attributes committed) {
     return committed.with(
         new RegionStat(
             Math.max(1, committed.size()),

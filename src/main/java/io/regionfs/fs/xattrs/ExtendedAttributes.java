@@ -4,6 +4,7 @@ import io.regionfs.data.Regions;
 import io.regionfs.fs.inodes.EmptyFiles;
 import io.regionfs.fs.options.FsOptions;
 import io.regionfs.meta.ClusterNode;
+import io.regionfs.meta.LastReportedException;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Attributes;
@@ -27,11 +28,15 @@ import java.util.function.Consumer;
  *       user.regionfs.}. They are not listed.
  *   <li>Reading or setting {@code regionfs.refresh} brings the mappings of the file up to date.
  *   <li>Reading {@code regionfs.write_back} writes back the mappings of all files on all hosts.
+ *   <li>Of an inode that is delegated to an absent host, only the names, and the values that path
+ *       walks and {@code ls -l} need, are shown as last reported. The others give EIO, by which
+ *       {@code save} and {@code persist} recognise a listing that may lack names.
  * </ul>
  */
 public final class ExtendedAttributes {
   private static final List<String> STORED =
       List.of("user.", "trusted.", "security.", "system.posix_acl_");
+  private static final List<String> FOR_PERMISSIONS = List.of("security.", "system.posix_acl_");
   private static final String USER = "user.";
   private static final String OWN = "regionfs.";
   private static final String FABRIC = "regionfs.fabric";
@@ -40,6 +45,7 @@ public final class ExtendedAttributes {
   private static final String STRIPE = Metadata.STRIPE;
   private static final String VERSION = "regionfs.version";
   private static final String HOSTS = "regionfs.hosts";
+  private static final String DEPENDS_ON = "regionfs.depends_on";
   private static final String REFRESH = "regionfs.refresh";
   private static final String WRITE_BACK = "regionfs.write_back";
   private static final byte[] LOST_STORES = Metadata.LOST_STORES.getBytes(StandardCharsets.UTF_8);
@@ -100,6 +106,7 @@ public final class ExtendedAttributes {
     return switch (plain(text)) {
       case FABRIC -> fabric(inode).getBytes(StandardCharsets.UTF_8);
       case HOME -> homes.get(inode);
+      case DEPENDS_ON -> homes.neededHosts(inode);
       case HOSTS -> homes.lenders();
       case VERSION -> version(inode).getBytes(StandardCharsets.UTF_8);
       case REPLICAS -> replicas.get(inode);
@@ -126,9 +133,20 @@ public final class ExtendedAttributes {
       case SELINUX -> label(inode, name);
       default -> {
         requireStored(text);
-        yield metadata.xattr(inode, name);
+        yield stored(inode, name);
       }
     };
+  }
+
+  private byte[] stored(InodeId inode, byte[] name) {
+    try {
+      return metadata.xattr(inode, name);
+    } catch (LastReportedException e) {
+      if (FOR_PERMISSIONS.stream().noneMatch(text(name)::startsWith)) {
+        throw e;
+      }
+      return e.value();
+    }
   }
 
   /** A file's mark. A directory has an empty one while any file of the cluster may be marked. */
@@ -160,7 +178,7 @@ public final class ExtendedAttributes {
    */
   private byte[] label(InodeId inode, byte[] name) {
     try {
-      return metadata.xattr(inode, name);
+      return stored(inode, name);
     } catch (FsException e) {
       throw e.errno() == Errno.ENODATA
           ? new FsException(Errno.EOPNOTSUPP, "the inode has no label", e)
@@ -169,7 +187,13 @@ public final class ExtendedAttributes {
   }
 
   public List<byte[]> names(InodeId inode) {
-    return metadata.xattrNames(inode).stream().filter(name -> !text(name).startsWith(OWN)).toList();
+    List<byte[]> all;
+    try {
+      all = metadata.xattrNames(inode);
+    } catch (LastReportedException e) {
+      all = e.xattrNames();
+    }
+    return all.stream().filter(name -> !text(name).startsWith(OWN)).toList();
   }
 
   public void set(InodeId inode, byte[] name, byte[] value, int flags, Caller caller) {

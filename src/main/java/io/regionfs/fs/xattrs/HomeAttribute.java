@@ -3,6 +3,7 @@ package io.regionfs.fs.xattrs;
 import io.regionfs.data.Regions;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
+import io.regionfs.model.AbsentHolderException;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
@@ -22,6 +23,7 @@ import java.util.stream.Collectors;
  */
 public final class HomeAttribute {
   private static final byte[] NAME = Metadata.HOME.getBytes(StandardCharsets.UTF_8);
+  private static final String DOWN = ", which is down";
 
   private final Metadata metadata;
   private final Regions regions;
@@ -45,6 +47,30 @@ public final class HomeAttribute {
       case DIRECTORY -> metadata.xattr(inode, NAME);
       default -> throw new FsException(Errno.ENODATA, "only files and directories have a home");
     };
+  }
+
+  /**
+   * For a message about EIO, which is all that the kernel passes on: the absent host to which the
+   * inode is delegated, or the primaries of a file. If some of these are down, only those.
+   */
+  byte[] neededHosts(InodeId inode) {
+    Attributes file;
+    try {
+      file = metadata.attributes(inode);
+    } catch (AbsentHolderException e) {
+      return (e.host() + DOWN).getBytes(StandardCharsets.UTF_8);
+    }
+    if (file.type() != FileType.FILE || file.hasOrigin()) {
+      throw new FsException(Errno.ENODATA, "the inode needs no host");
+    }
+    List<ClusterNode> hosts = file.layout().primaries().stream().map(metadata::node).toList();
+    boolean allUp = hosts.stream().allMatch(ClusterNode::alive);
+    return hosts.stream()
+        .filter(host -> allUp || !host.alive())
+        .map(host -> host.name() + (allUp ? "" : DOWN))
+        .distinct()
+        .collect(Collectors.joining(" and "))
+        .getBytes(StandardCharsets.UTF_8);
   }
 
   /** The possible homes, a line for each: "here" or "there", its free bytes, and its name. */

@@ -3,6 +3,7 @@ package io.regionfs.meta.client;
 import com.google.protobuf.Message;
 import io.regionfs.meta.ClusterVersion;
 import io.regionfs.meta.Description;
+import io.regionfs.meta.LastReportedException;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.MetadataProtocol;
 import io.regionfs.meta.Revision;
@@ -474,6 +475,9 @@ final class LeaderCalls implements AutoCloseable {
   static Reply checked(Reply reply) {
     if (reply.hasCurrentLayout()) {
       throw new StaleLayoutException(reply.getDetail(), Messages.layout(reply.getCurrentLayout()));
+    }
+    if (reply.hasLastReported()) {
+      throw new LastReportedException(reply);
     }
     if (!reply.getAbsentHolder().isEmpty()) {
       throw new AbsentHolderException(reply.getDetail(), reply.getAbsentHolder());

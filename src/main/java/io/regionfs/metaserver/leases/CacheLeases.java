@@ -79,7 +79,8 @@ import org.jspecify.annotations.Nullable;
  *   <li><b>Nodes that write a file</b> count as holders of a lease on it when it gets a set-user-id
  *       bit, a set-group-id bit or a capability. A write removes these, and the nodes do not ask
  *       before each write whether there are any.
- *   <li><b>Delegated inodes</b> get no grants. See {@link JournalRecalls}.
+ *   <li><b>Delegated inodes</b> get no grants. See {@link JournalRecalls}. If their holder is away,
+ *       the refusal brings its last reported state, which is outside the guarantee.
  *   <li><b>Access times</b> that reads move are the one exception to the guarantee. The leases
  *       stay, and their holders get a notice that nobody waits for.
  *   <li><b>A holder's query needs no barrier.</b> While the node's lease of this term lasts, no
@@ -241,8 +242,10 @@ public final class CacheLeases {
         .thenCompose(sent ->
             sent
                 ? answer(request, Stream.concat(heard.stream(), Stream.of(held.holder)).toList())
-                : delegations.afterReturn(
-                    request.getNode(), held.inodes, () -> answer(request, heard)));
+                : delegations
+                    .afterReturn(request.getNode(), held.inodes, () -> answer(request, heard))
+                    .thenApply(
+                        reply -> DelegatedAnswers.withLastReported(term.names(), request, reply)));
   }
 
   /** Inodes of a query that their holder may have changed. */

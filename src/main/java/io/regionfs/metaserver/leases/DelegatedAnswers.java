@@ -1,6 +1,8 @@
 package io.regionfs.metaserver.leases;
 
+import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.records.Delegations;
+import io.regionfs.model.Errno;
 import io.regionfs.proto.DirectoryEntry;
 import io.regionfs.proto.DirectoryPage;
 import io.regionfs.proto.ListQuery;
@@ -32,6 +34,20 @@ final class DelegatedAnswers {
             ? List.of(request.getQuery().getLookup().getParent())
             : AffectedInodes.in(request.getQuery(), reply);
     return shown.stream().filter(delegated::isDelegated).toList();
+  }
+
+  /**
+   * If a query is refused because a holder is away, adds the answer from the state here. That a
+   * name is absent is no such answer: the holder may have made it.
+   */
+  static Reply withLastReported(Namespace names, Request request, Reply refusal) {
+    if (refusal.getAbsentHolder().isEmpty() || refusal.hasLastReported()) {
+      return refusal;
+    }
+    Reply reported = names.query(request.getQuery());
+    return reported.getErrno() == 0 || reported.getErrno() == Errno.ENODATA.code()
+        ? refusal.toBuilder().setLastReported(reported).build()
+        : refusal;
   }
 
   /** A node that looks up an inode that it holds needs only the number: it knows the attributes. */

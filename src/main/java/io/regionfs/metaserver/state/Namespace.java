@@ -1,6 +1,5 @@
 package io.regionfs.metaserver.state;
 
-import io.regionfs.metaserver.state.commands.CopyUpCommand;
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.ClusterVersion;
 import io.regionfs.meta.Description;
@@ -9,6 +8,7 @@ import io.regionfs.meta.Messages;
 import io.regionfs.metaserver.state.commands.AllowanceCommands;
 import io.regionfs.metaserver.state.commands.CacheCommands;
 import io.regionfs.metaserver.state.commands.CacheWrites;
+import io.regionfs.metaserver.state.commands.CopyUpCommand;
 import io.regionfs.metaserver.state.commands.DelegatedCommands;
 import io.regionfs.metaserver.state.commands.EvictCommand;
 import io.regionfs.metaserver.state.commands.ExportCommands;
