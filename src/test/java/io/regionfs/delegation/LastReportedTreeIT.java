@@ -37,7 +37,7 @@ class LastReportedTreeIT {
           except OSError as error: assert error.errno == errno.EIO, error
           else: sys.exit(f'{call.__name__}{arguments} succeeds')
       assert glob.glob('*/done/*/*.csv').count('host/done/deep/part.csv') == 1
-      assert [str(path) for path in pathlib.Path().rglob('part.csv')] == ['host/done/deep/part.csv']
+      assert [str(path) for path in pathlib.Path().rglob('*.csv')] == ['host/done/deep/part.csv']
       walked = [(top, sorted(below), files) for top, below, files in os.walk('host/done')]
       assert walked == [('host/done', ['deep', 'link'], ['empty']), ('host/done/deep', [], ['part.csv'])], walked
       assert [entry.name for entry in os.scandir('host/done') if entry.is_symlink()] == ['link']
