@@ -1,13 +1,11 @@
 package io.regionfs.data;
 
-import org.jspecify.annotations.Nullable;
-
 /**
  * Lets a caller decide before each attempt of an operation whether the operation may still be made.
  * An attempt may come long after the caller has begun, when the network is back.
  */
 public final class AttemptGuard {
-  private static final ThreadLocal<@Nullable Runnable> CHECK = new ThreadLocal<>();
+  private static final ScopedValue<Runnable> CHECK = ScopedValue.newInstance();
 
   private AttemptGuard() {}
 
@@ -16,46 +14,42 @@ public final class AttemptGuard {
    *     the operation has to wait, anything else to end it
    */
   public static void run(Runnable check, Runnable operation) {
-    CHECK.set(check);
-    try {
-      operation.run();
-    } finally {
-      CHECK.remove();
-    }
+    ScopedValue.where(CHECK, check).run(operation);
   }
 
   /** As {@link #run}, but a check that this thread has already is made too. */
   public static void runAlso(Runnable check, Runnable operation) {
-    Runnable outer = CHECK.get();
-    CHECK.set(() -> {
-      check.run();
-      if (outer != null) {
-        outer.run();
-      }
-    });
-    try {
-      operation.run();
-    } finally {
-      CHECK.set(outer);
+    if (!isSet()) {
+      run(check, operation);
+      return;
     }
+    Runnable outer = CHECK.get();
+    Runnable both =
+        () -> {
+          check.run();
+          outer.run();
+        };
+    run(both, operation);
   }
 
   /** The same operation for another thread, which then has the check of this one. */
   static Runnable inherited(Runnable operation) {
+    if (!isSet()) {
+      return operation;
+    }
     Runnable check = CHECK.get();
-    return check == null ? operation : () -> run(check, operation);
+    return () -> run(check, operation);
   }
 
   /** Whether this thread's operation depends on a right, such as a lock. */
   public static boolean isSet() {
-    return CHECK.get() != null;
+    return CHECK.isBound();
   }
 
   /** To be called before each attempt. */
   public static void check() {
-    Runnable check = CHECK.get();
-    if (check != null) {
-      check.run();
+    if (isSet()) {
+      CHECK.get().run();
     }
   }
 }
