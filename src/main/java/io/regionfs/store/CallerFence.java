@@ -13,30 +13,25 @@ import org.jspecify.annotations.Nullable;
  * stopped by the end of its connection, and a change of this host by its {@link AttemptGuard}.
  */
 public final class CallerFence {
-  private static final ThreadLocal<@Nullable BooleanSupplier> FENCED = new ThreadLocal<>();
+  private static final ScopedValue<BooleanSupplier> FENCED = ScopedValue.newInstance();
 
   private CallerFence() {}
 
   public static <T> T during(BooleanSupplier fenced, Supplier<T> call) {
-    FENCED.set(fenced);
-    try {
-      return call.get();
-    } finally {
-      FENCED.remove();
-    }
+    return ScopedValue.where(FENCED, fenced).call(call::get);
   }
 
   /**
    * Tells any thread whether the connection of this thread's caller has ended. Null: it has none.
    */
   public static @Nullable BooleanSupplier current() {
-    return FENCED.get();
+    return FENCED.isBound() ? FENCED.get() : null;
   }
 
   /** To be called after the last wait, before anything is changed. */
   public static void check() {
     AttemptGuard.check();
-    BooleanSupplier fenced = FENCED.get();
+    BooleanSupplier fenced = current();
     if (fenced != null && fenced.getAsBoolean()) {
       throw new FsException(Errno.EAGAIN, "the caller's connection has ended");
     }
