@@ -6,11 +6,11 @@ import io.regionfs.meta.Requester;
 import io.regionfs.model.Credentials;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Names in commands the program that asks for them. Most commands are permitted to the user as
@@ -24,38 +24,27 @@ final class Requesters {
 
   private static final int MOST_USERS = 1024;
 
-  @SuppressWarnings("ThreadLocalUsage") // as there is one of these for each mount
-  private final ThreadLocal<@Nullable Requester> current = new ThreadLocal<>();
+  /** Not static: a request to one mount names nobody in the commands of another. */
+  private final ScopedValue<Optional<Requester>> current = ScopedValue.newInstance();
 
   /** Users for whom the service needed to know more. */
   private final Set<Integer> inGroups = ConcurrentHashMap.newKeySet();
 
   /** Names this program in the commands that the thread sends meanwhile. */
   void run(Requester requester, Runnable request) {
-    current.set(requester);
-    try {
-      request.run();
-    } finally {
-      current.set(null);
-    }
+    ScopedValue.where(current, Optional.of(requester)).run(request);
   }
 
   /** Names nobody in the commands that the thread sends meanwhile. */
   <T> T without(Supplier<T> calls) {
-    Requester requester = current.get();
-    current.set(null);
-    try {
-      return calls.get();
-    } finally {
-      current.set(requester);
-    }
+    return ScopedValue.where(current, Optional.empty()).call(calls::get);
   }
 
   /**
    * @param service carries out a command and returns the reply, also a refusal
    */
   Reply send(Request.Builder request, Function<Request.Builder, Reply> service) {
-    Requester requester = current.get();
+    Requester requester = current.orElse(Optional.empty()).orElse(null);
     if (requester == null || Description.of(request.getOperation()).permission() == null) {
       return service.apply(request);
     }
