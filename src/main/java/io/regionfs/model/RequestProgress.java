@@ -25,24 +25,23 @@ public interface RequestProgress {
   /** Notes nothing. */
   RequestProgress NONE = new RequestProgress() {};
 
-  /** Set while the thread serves a request that makes a change. */
-  ThreadLocal<@Nullable RequestProgress> CURRENT = new ThreadLocal<>();
+  /** Bound while the thread serves a request that makes a change. */
+  ScopedValue<RequestProgress> CURRENT = ScopedValue.newInstance();
 
   /** That of the calling thread if its request is for this change; otherwise {@link #NONE}. */
   static RequestProgress of(@Nullable Change change) {
-    RequestProgress current = change == null ? null : CURRENT.get();
-    return current != null && current.change() == change ? current : NONE;
+    RequestProgress current = change == null ? NONE : CURRENT.orElse(NONE);
+    return current.change() == change ? current : NONE;
   }
 
   /** Makes changes that the thread's request has not asked for, and notes nothing of them. */
   static <T> T without(Supplier<T> changes) {
-    RequestProgress current = CURRENT.get();
-    CURRENT.set(null);
-    try {
-      return changes.get();
-    } finally {
-      CURRENT.set(current);
-    }
+    return ScopedValue.where(CURRENT, NONE).call(changes::get);
+  }
+
+  /** Serves the request on the calling thread, and notes here how far its change comes. */
+  default void track(Runnable request) {
+    ScopedValue.where(CURRENT, this).run(request);
   }
 
   default @Nullable Change change() {

@@ -159,14 +159,13 @@ public final class RequestRecords {
   }
 
   /**
-   * The calling thread begins to serve a request. It closes the result after the reply.
+   * The record of a request that the calling thread is about to serve, within {@link
+   * RequestProgress#track}. The thread closes it after the reply.
    *
    * @param request the kernel's number, without the mark of a resent one
    */
   public Progress begin(long request, Change change) {
-    Progress progress = new Progress(request, change, inherited.isEmpty() ? null : claim(request));
-    RequestProgress.CURRENT.set(progress);
-    return progress;
+    return new Progress(request, change, inherited.isEmpty() ? null : claim(request));
   }
 
   private synchronized @Nullable Integer claim(long request) {
@@ -343,7 +342,6 @@ public final class RequestRecords {
 
     @Override
     public void close() {
-      CURRENT.set(null);
       if (isInherited) {
         onAnswered(request);
       }

@@ -121,7 +121,7 @@ class ResyncTest {
   }
 
   private void resend(RequestProgress.Append append) {
-    RequestProgress.CURRENT.set(
+    RequestProgress resent =
         new RequestProgress() {
           @Override
           public @Nullable Change change() {
@@ -137,11 +137,7 @@ class ResyncTest {
           public long appending(long layoutVersion) {
             return append.id();
           }
-        });
-    try {
-      file.write(beta, 0, new byte[] {1}, true);
-    } finally {
-      RequestProgress.CURRENT.remove();
-    }
+        };
+    resent.track(() -> file.write(beta, 0, new byte[] {1}, true));
   }
 }

@@ -36,7 +36,6 @@ class MountRecordsTest {
 
   @AfterEach
   void close() {
-    RequestProgress.CURRENT.remove();
     records.close();
   }
 

@@ -375,14 +375,14 @@ class WordsTest extends WorstMoments {
   @ValueSource(ints = {0, 1})
   void aResentChangeIsFoundAtTheFormerHome(int caller) throws InterruptedException {
     List<OpenFile> opens = openEverywhere();
-    RequestProgress.CURRENT.set(new Resent(cluster.nodes.get(caller).process().nanos()));
-    try {
-      assertThat(opens.get(caller).words().use(ADD).old()).isZero();
-      moveAway();
-      assertThat(opens.get(caller).words().use(ADD).old()).isZero();
-    } finally {
-      RequestProgress.CURRENT.set(null);
-    }
+    Resent resent = new Resent(cluster.nodes.get(caller).process().nanos());
+    ScopedValue.where(RequestProgress.CURRENT, resent)
+        .call(() -> {
+          assertThat(opens.get(caller).words().use(ADD).old()).isZero();
+          moveAway();
+          assertThat(opens.get(caller).words().use(ADD).old()).isZero();
+          return resent;
+        });
     assertThat(opens.get(2).words().use(ADD).old()).isEqualTo(1);
   }
 

@@ -165,7 +165,11 @@ public final class Dispatcher implements AutoCloseable {
     }
     try (RequestRecords.Progress progress =
         change == null ? null : records.requests().begin(in.number(), change)) {
-      serve(opcode, in, out, progress);
+      if (progress == null) {
+        serve(opcode, in, out, null);
+      } else {
+        progress.track(() -> serve(opcode, in, out, progress));
+      }
     } finally {
       if (suspect) {
         records.endResent();
