@@ -6,6 +6,7 @@ import io.regionfs.posix.LibC;
 import io.regionfs.posix.Memory;
 import io.regionfs.posix.Syscalls;
 import io.regionfs.posix.SystemCallException;
+import java.lang.foreign.Arena;
 import java.nio.file.Path;
 
 /**
@@ -26,7 +27,6 @@ public final class BindMount implements AutoCloseable {
   private static final int PROPAGATION_AT = 16;
 
   private final int tree;
-  private final long empty = Memory.allocateText("");
 
   private BindMount(int tree) {
     this.tree = tree;
@@ -37,8 +37,8 @@ public final class BindMount implements AutoCloseable {
    */
   @MustBeClosed
   public static BindMount of(int directory, String path) throws SystemCallException {
-    long from = Memory.allocateText(path);
-    try {
+    try (Arena arena = Arena.ofConfined()) {
+      long from = arena.allocateFrom(path).address();
       return new BindMount(
           (int)
               FilesAt.checked(
@@ -50,16 +50,14 @@ public final class BindMount implements AutoCloseable {
                       0,
                       0,
                       0)));
-    } finally {
-      Memory.free(from);
     }
   }
 
   /** Sets flags such as {@link #READ_ONLY}, and ends the propagation from and to the source. */
   public void restrict(long flags) throws SystemCallException {
-    long attributes = Memory.allocate(ATTRIBUTES_BYTES);
-    try {
-      Memory.fill(attributes, ATTRIBUTES_BYTES, (byte) 0);
+    try (Arena arena = Arena.ofConfined()) {
+      long empty = arena.allocateFrom("").address();
+      long attributes = arena.allocate(ATTRIBUTES_BYTES, Long.BYTES).address();
       Memory.putLong(attributes, flags);
       Memory.putLong(attributes + PROPAGATION_AT, MS_PRIVATE);
       FilesAt.checked(
@@ -71,8 +69,6 @@ public final class BindMount implements AutoCloseable {
               attributes,
               ATTRIBUTES_BYTES,
               0));
-    } finally {
-      Memory.free(attributes);
     }
   }
 
@@ -81,13 +77,12 @@ public final class BindMount implements AutoCloseable {
   }
 
   void attach(Path place, int flags) throws SystemCallException {
-    long to = Memory.allocateText(place.toString());
-    try {
+    try (Arena arena = Arena.ofConfined()) {
+      long empty = arena.allocateFrom("").address();
+      long to = arena.allocateFrom(place.toString()).address();
       FilesAt.checked(
           C.syscall(
               Syscalls.MOVE_MOUNT, tree, empty, FilesAt.AT_FDCWD, to, FROM_DESCRIPTOR | flags, 0));
-    } finally {
-      Memory.free(to);
     }
   }
 
@@ -95,6 +90,5 @@ public final class BindMount implements AutoCloseable {
   @Override
   public void close() {
     C.close(tree);
-    Memory.free(empty);
   }
 }
