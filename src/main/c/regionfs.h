@@ -68,7 +68,7 @@ struct regionfs_call {
  *   EINTR      a signal has ended the wait
  *   EAGAIN     too many programs wait on this host, or the wait nears the kernel's limit for FUSE requests; try again
  *   ENOTTY     the file is not in RegionFS, or its mount is older than 0.10.0
- *   EOPNOTSUPP a change of a replicated file, or any call until all hosts have been upgraded to 0.10.0
+ *   EOPNOTSUPP a change of a replicated file
  *   EPERM      the file is sealed or in a read-only cache, so the wait could never end
  * and the errors of write(). After the failure of REGIONFS_ADD_AND_WAIT, `outcome` and `old` say whether it has added.
  */
@@ -105,7 +105,7 @@ static inline const char *regionfs_strerror(int fd, int error) {
     return "the file is not a regular file in a RegionFS mount";
   switch (error) {
     case ENOTTY: return "the file's mount runs a RegionFS before 0.10.0: upgrade it";
-    case EOPNOTSUPP: return "the file is replicated, or a host runs a RegionFS before 0.10.0: see the mount's log";
+    case EOPNOTSUPP: return "the file is replicated: set user.regionfs.replicas to 1";
     case EINVAL: return "invalid argument: a word's offset must be a multiple of 8, and the file must reach beyond the word";
     case EBADF: return "the descriptor is closed, or is not open for reading and writing";
     case EPERM: return "the file is sealed or in a read-only cache, so the wait could never end: use another file";

@@ -317,24 +317,22 @@ public final class Region implements AutoCloseable {
       throws IOException, InterruptedException {
     ChangePolling polling = new ChangePolling(timeout);
     try {
-      long found = pollWord(offset, until, polling, POLLING_NANOS);
+      long found = pollWord(offset, until, polling);
       if (until.isMetBy(found) || polling.nanosLeft() <= 0) {
         return found;
       }
-      return memory.canWaitAtHome()
-          ? memory.await(WordCall.load(offset).waitingFor(until), found, polling.nanosLeft())
-          : pollWord(offset, until, polling, Long.MAX_VALUE);
+      return memory.await(WordCall.load(offset).waitingFor(until), found, polling.nanosLeft());
     } catch (FsException e) {
       var _ = memory(); // fails if the region was closed
       throw RegionException.of(e);
     }
   }
 
-  private long pollWord(long offset, WordCondition until, ChangePolling polling, long mostNanos)
+  private long pollWord(long offset, WordCondition until, ChangePolling polling)
       throws IOException, InterruptedException {
     while (true) {
       long found = getLong(offset);
-      if (until.isMetBy(found) || polling.nanosWaited() >= mostNanos || !polling.pause()) {
+      if (until.isMetBy(found) || polling.nanosWaited() >= POLLING_NANOS || !polling.pause()) {
         return found;
       }
     }

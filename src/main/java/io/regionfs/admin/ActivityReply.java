@@ -11,7 +11,6 @@ import org.jspecify.annotations.Nullable;
  *
  * @param time in milliseconds since 1970
  * @param files the busiest ones
- * @param locks null from a node of 0.9.0
  */
 public record ActivityReply(
     long time,
@@ -22,7 +21,7 @@ public record ActivityReply(
     NodeStatus.Service metadata,
     @Nullable Map<String, Long> hurtFiles,
     List<NodeStatus.Trouble> trouble,
-    @Nullable Locks locks) {
+    Locks locks) {
 
   /**
    * A host. Unless it is up, its numbers are 0, and JSON has only the components up to {@code

@@ -20,15 +20,12 @@ public final class FileMessages {
    * @param after where the listing of the first directory goes on
    * @param paths of the directories, as {@link ControlClient#pathInMount}; only a public socket
    *     needs them
-   * @param skipsBlocked always true. Only a node of 0.9.0 still reads it
    */
-  public record ListDirectories(
-      List<Long> directories, long after, List<String> paths, boolean skipsBlocked)
+  public record ListDirectories(List<Long> directories, long after, List<String> paths)
       implements Json.Sparse {
     @Override
     public boolean omits(String field, boolean isNull) {
-      return (field.equals("paths") && paths.isEmpty())
-          || (field.equals("skipsBlocked") && !skipsBlocked);
+      return field.equals("paths") && paths.isEmpty();
     }
   }
 

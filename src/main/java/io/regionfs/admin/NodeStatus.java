@@ -166,7 +166,7 @@ public record NodeStatus(
   /**
    * The version of the cluster.
    *
-   * @param release whose features the cluster has, such as "0.9.0"
+   * @param release whose features the cluster has, such as "0.10.0"
    * @param heldBackBy the processes that keep it from rising
    */
   public record Version(String release, List<String> heldBackBy) {}

@@ -21,14 +21,11 @@ public final class RestartMessages {
    * @param program the words that start the installed RegionFS
    * @param commandLine of the new process
    * @param javaOptions for REGIONFS_JAVA_OPTS; null: as before
-   * @param release of the new process; null: 0.9.0 or older
+   * @param release of the new process, as a number of {@code ClusterVersion}
    */
   public record Restart(
-      List<String> program,
-      List<String> commandLine,
-      @Nullable String javaOptions,
-      @Nullable Integer release) {}
+      List<String> program, List<String> commandLine, @Nullable String javaOptions, int release) {}
 
   /** As {@link Restart}, for a successor that the caller has started, and that is ready. */
-  public record HandOver(long successor, @Nullable Integer release) {}
+  public record HandOver(long successor, int release) {}
 }

@@ -97,8 +97,7 @@ public record TreeWalk(ControlClient node, Path directory, LongSupplier inode) {
       List<Long> inodes = asked.stream().map(Directory::inode).toList();
       List<String> paths = asked.stream().map(Directory::path).map(inMount).toList();
       FileMessages.Listing listing =
-          node.ask(
-              ControlCommand.TREE, new FileMessages.ListDirectories(inodes, after, paths, true));
+          node.ask(ControlCommand.TREE, new FileMessages.ListDirectories(inodes, after, paths));
       listing.denied().forEach(index -> denied.accept(NativeText.shown(asked.get(index).path)));
       for (FileMessages.BlockedEntry one : listing.blocked()) {
         String path =

@@ -1,6 +1,5 @@
 package io.regionfs.archive;
 
-import io.regionfs.model.Errno;
 import io.regionfs.model.NewNamesPage;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
@@ -27,10 +26,6 @@ public final class Caches {
   /** For the user, after the name of the highest copied directory of a writable cache. */
   public static final String ONLY_NEW_FILES =
       "shows an origin, so only the files that programs have made or changed in it are copied";
-
-  private static final String NEEDS_UPGRADE =
-      "the new files of a cache can be copied only when all replicas and hosts have this release:"
-          + " finish the upgrade that 'regionfs status' shows, or leave the cache out";
 
   /**
    * The attribute of an archived directory with the names that programs have removed from the
@@ -164,8 +159,8 @@ public final class Caches {
   }
 
   /**
-   * The metadata service knows the new names, so the origin's are not listed. EOPNOTSUPP during an
-   * upgrade, and EIO as {@link #listAll}.
+   * The metadata service knows the new names, so the origin's are not listed. EIO as {@link
+   * #listAll}.
    */
   public static Listing list(int descriptor) throws SystemCallException {
     if (FilesAt.xattr(descriptor, "regionfs.origin") == null) { // it is current, too
@@ -175,9 +170,6 @@ public final class Caches {
     long next = 0;
     do {
       byte[] value = FilesAt.xattr(descriptor, NewNamesPage.ATTRIBUTE + next);
-      if (value == null && FilesAt.lacksXattr(descriptor, NewNamesPage.ATTRIBUTE + next)) {
-        throw new SystemCallException(Errno.EOPNOTSUPP.code(), NEEDS_UPGRADE);
-      }
       if (value == null) {
         // The cache is read-only, or has just been removed.
         return listAll(descriptor);

@@ -1,6 +1,5 @@
 package io.regionfs.archive;
 
-import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.model.FileHealth;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.NativeText;
@@ -37,25 +36,16 @@ public final class LostStores {
     }
   }
 
-  /** Follows the name of a file that is written, if {@link #writeBackAll} has returned false. */
-  public static final String DURING_UPGRADE =
-      "it is open for writing, and may lack stores into its mappings: close it, or finish the"
-          + " upgrade that 'regionfs status' shows";
-
   private static final String MARK = "user.regionfs.lost_stores";
   private static final String WRITE_BACK = "user.regionfs.write_back";
   private static final int MOST_NAMED = 10;
 
   private LostStores() {}
 
-  /**
-   * Returns true when each earlier store, on any host, is in its file or has marked it. False:
-   * files that are open for writing may lack stores, because the cluster is being upgraded.
-   */
-  @CanIgnoreReturnValue
-  public static boolean writeBackAll(int directory) throws IOException {
+  /** Returns when each earlier store, on any host, is in its file or has marked it. */
+  public static void writeBackAll(int directory) throws IOException {
     try {
-      return FilesAt.xattr(directory, ".", WRITE_BACK) != null;
+      var _ = FilesAt.xattr(directory, ".", WRITE_BACK);
     } catch (SystemCallException e) {
       throw new IOException(
           "not all hosts have written their mappings back (%s): see 'regionfs status'"
@@ -135,11 +125,6 @@ public final class LostStores {
     String certain = names.size() == 1 ? " is" : " are each";
     String verb = loss == Loss.WITH_HOST ? " may be" : certain;
     return some(names) + verb + " incomplete: " + loss.reason;
-  }
-
-  /** A line for the user about the files to which {@link #DURING_UPGRADE} applies. */
-  public static String duringUpgrade(List<String> names) {
-    return some(names) + ": " + DURING_UPGRADE;
   }
 
   private static String some(List<String> names) {

@@ -52,7 +52,6 @@ public final class TreeSaver implements AutoCloseable {
 
   private final int root;
   private final boolean isInCache;
-  private final boolean areStoresWrittenBack;
   private final boolean expectsLostStores;
   private final Progress progress;
   private final ExecutorService readers =
@@ -89,7 +88,7 @@ public final class TreeSaver implements AutoCloseable {
     this.progress = progress;
     this.isInCache = Caches.isInCache(root);
     try {
-      this.areStoresWrittenBack = LostStores.writeBackAll(root);
+      LostStores.writeBackAll(root);
       this.expectsLostStores = LostStores.mayExist(root);
     } catch (IOException e) {
       LibC.INSTANCE.close(root);
@@ -264,9 +263,6 @@ public final class TreeSaver implements AutoCloseable {
     String change = read.file.change();
     if (change != null || read.version == null) {
       return change;
-    }
-    if (read.version.isEmpty() && !areStoresWrittenBack) {
-      return LostStores.DURING_UPGRADE;
     }
     try {
       boolean isSame =

@@ -138,7 +138,7 @@ final class PeerCopy implements AutoCloseable {
   }
 
   private WantRange.Builder want(Range range) {
-    WantRange.Builder want = WantRange.newBuilder().setReplica(copy).setKnowsAbsent(true);
+    WantRange.Builder want = WantRange.newBuilder().setReplica(copy);
     want.setHasHome(!file.hasOrigin());
     return want.setOffset(range.offset()).setLength(range.length()).setUntil(range.until());
   }

@@ -9,6 +9,7 @@ import io.regionfs.proto.Ping;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.proto.ServiceReport;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
@@ -75,24 +76,22 @@ public final class ServiceProbe {
     long start = System.nanoTime();
     Duration patience = silence;
     String last = "";
-    String olderHost = "";
     int refusals = 0;
     do {
       for (InetSocketAddress address : addresses) {
         try {
-          RpcClient asked = replicas.apply(address);
-          Reply reply = asked.call(question(), ATTEMPT);
+          Reply reply = replicas.apply(address).call(question(), ATTEMPT);
           patience = silence.compareTo(PATIENCE) > 0 ? silence : PATIENCE;
           InetSocketAddress leader = leaderIn(reply);
           if (leader != null && !addresses.contains(leader)) {
-            asked = replicas.apply(leader);
-            reply = asked.call(question(), ATTEMPT);
+            reply = replicas.apply(leader).call(question(), ATTEMPT);
           }
           if (reply.getErrno() == 0) {
-            olderHost = checkReleases(reply.getService().getClusterVersion(), asked, replicas);
-            if (olderHost.isEmpty()) {
-              return;
+            String refusal = refusalBy(reply.getService());
+            if (!refusal.isEmpty()) {
+              throw new IOException(refusal);
             }
+            return;
           }
           last = reply.getDetail();
           if (reply.getErrno() == Errno.ENXIO.code()) {
@@ -108,28 +107,26 @@ public final class ServiceProbe {
       }
       TimeUnit.MILLISECONDS.sleep(PAUSE_MILLIS);
     } while (System.nanoTime() - start < patience.toNanos());
-    throw new IOException(olderHost.isEmpty() ? noService(addresses, last) : olderHost);
+    throw new IOException(noService(addresses, last));
   }
 
   /**
-   * @param version of the cluster; 0: the leader is too old to tell
-   * @return the refusal because of a host, which is worth waiting for: it may have been killed
-   * @throws IOException if the service rules this release out
+   * Why the cluster of this leader rules this release out; empty if it does not, or if the replica
+   * does not lead.
    */
-  private static String checkReleases(
-      int version, RpcClient leader, Function<InetSocketAddress, RpcClient> replicas)
-      throws IOException, RpcException, InterruptedException {
-    if (version != 0) {
-      if (!ClusterVersion.admits(version, ClusterVersion.LATEST)) {
-        throw new IOException(ClusterVersion.refusal(version, ClusterVersion.LATEST));
-      }
-      return "";
+  public static String refusalBy(RpcClient leader) throws RpcException, InterruptedException {
+    Reply reply = leader.call(question(), ATTEMPT);
+    return reply.getErrno() == 0 ? refusalBy(reply.getService()) : "";
+  }
+
+  private static String refusalBy(ServiceReport service) {
+    int version = service.getClusterVersion();
+    if (version == ClusterVersion.UNNUMBERED) {
+      return ClusterVersion.tooOld("the metadata service", version);
     }
-    String olderReplica = OlderProcesses.refusalOfReplicas(leader, replicas);
-    if (!olderReplica.isEmpty()) {
-      throw new IOException(olderReplica);
-    }
-    return OlderProcesses.refusalOfHosts(leader);
+    return ClusterVersion.admits(version, ClusterVersion.LATEST)
+        ? ""
+        : ClusterVersion.refusal(version, ClusterVersion.LATEST);
   }
 
   /** Null unless a follower names its leader. */

@@ -101,9 +101,7 @@ public record CacheControl(
         service.add(new Addition(top, address.toString(), reader, guarded, withDisks), bucket);
       }
     } catch (FsException e) {
-      boolean old = e.errno() == Errno.EINVAL && e.detail().equals("unknown operation");
-      throw new CommandException(
-          old ? "the metadata service does not know caches: upgrade it first" : e.detail(), e);
+      throw new CommandException(e.detail(), e);
     }
     return new ControlCommand.Empty();
   }

@@ -197,19 +197,16 @@ final class NodeRestarts implements AutoCloseable {
         parts);
   }
 
-  /** A successor of 0.9.0 does not look, and would be refused only when it has the mount. */
-  private static void checkRelease(@Nullable Integer successor, NodeParts parts) {
-    if (successor != null) {
-      return;
-    }
+  /** A successor that the cluster refuses must not get the mount. */
+  private static void checkRelease(int successor, NodeParts parts) {
     int version = parts.session().metadata().clusterVersion();
-    if (!ClusterVersion.admits(version, ClusterVersion.UNNUMBERED)) {
+    if (successor < version) {
       throw new CommandException(
-          "the running process goes on, because the cluster works as RegionFS %s, and the new one has %s or older: install %s again"
+          "the running process goes on, because the cluster works as RegionFS %s, and the new one has %s: install %s again"
               .formatted(
                   ClusterVersion.name(version),
-                  ClusterVersion.name(ClusterVersion.UNNUMBERED),
-                  ClusterVersion.name(version)));
+                  ClusterVersion.name(successor),
+                  ClusterVersion.name(ClusterVersion.LATEST)));
     }
   }
 

@@ -33,7 +33,7 @@ record VisibleReports(UserPaths paths) {
         all.metadata(),
         all.hurtFiles(),
         troubles(all.trouble()),
-        all.locks() == null ? null : locks(all.locks(), all.metadata()));
+        locks(all.locks(), all.metadata()));
   }
 
   private Locks locks(Locks all, NodeStatus.Service service) {

@@ -111,7 +111,7 @@ final class HomeReplies {
     boolean direct = region.slot().isDirect(); // first: values from after the end of it are final
     HomeReply.Builder stat = HomeReply.newBuilder().setStat(Messages.settle(inode, region.stat()));
     Changes changes = changesSince == 0 ? Changes.UNKNOWN : region.changesSince(changesSince);
-    changes.version().forEach(version -> stat.setVersion(version).setLogsAllWrites(true));
+    changes.version().forEach(stat::setVersion);
     if (changes.ranges() != null) {
       stat.setChanged(Changes.message(changes.ranges()));
     }

@@ -4,7 +4,6 @@ import io.regionfs.data.FanOut;
 import io.regionfs.data.Regions;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
-import io.regionfs.meta.VersionGate;
 import io.regionfs.model.AbsentHostException;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -23,10 +22,7 @@ record ClusterWriteBack(
     Environment environment, Metadata metadata, Regions regions, NodeId self, MappedStores here)
     implements Runnable {
 
-  /**
-   * Waits for a silent host until its lease has ended. EINTR. During an upgrade EOPNOTSUPP, after
-   * the new hosts have written back.
-   */
+  /** Waits for a silent host until its lease has ended. EINTR. */
   @Override
   public void run() {
     List<Runnable> calls = new ArrayList<>(List.of(this::writeBackHere));
@@ -36,7 +32,6 @@ record ClusterWriteBack(
       }
     }
     FanOut.run(environment, calls);
-    metadata.requireVersionFor(VersionGate.WRITE_BACK);
   }
 
   private void writeBackHere() {

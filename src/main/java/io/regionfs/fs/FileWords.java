@@ -6,7 +6,6 @@ import io.regionfs.data.words.WordWaits;
 import io.regionfs.fs.inodes.OpenInode;
 import io.regionfs.fs.pages.InodePages;
 import io.regionfs.meta.Metadata;
-import io.regionfs.meta.VersionGate;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
@@ -65,7 +64,6 @@ public final class FileWords {
   }
 
   private <T extends @Nullable Object> T withRegion(Function<Region, T> operation) {
-    host.metadata.requireVersionFor(VersionGate.WORDS);
     requireUsable();
     try {
       Region region = inode.regionIfWritten();

@@ -1,7 +1,5 @@
 package io.regionfs.meta;
 
-import io.regionfs.proto.AddNode;
-import io.regionfs.proto.AdministrationReply;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -19,11 +17,8 @@ public final class ClusterVersion {
   /** The oldest release whose running processes this program works with. */
   public static final int PREVIOUS = LATEST - 1;
 
-  /** The last release whose processes do not send their number. */
-  public static final int UNNUMBERED = 9;
-
-  /** Stands for an earlier release than {@link #UNNUMBERED} that has not said which it is. */
-  private static final int EARLIER = 0;
+  /** What the processes of releases before 0.10.0 seem to have, because they send no number. */
+  public static final int UNNUMBERED = 0;
 
   private static final Pattern PROGRAM_VERSION = Pattern.compile("0\\.(\\d{1,4})\\.\\d.*");
 
@@ -43,35 +38,17 @@ public final class ClusterVersion {
     return release == version || release == version + 1;
   }
 
-  public static int releaseOf(AddNode node) {
-    if (node.getRelease() != 0) {
-      return node.getRelease();
-    }
-    if (node.getKnowsCacheOptions()) {
-      return UNNUMBERED;
-    }
-    // A program may have the library in a jar of its own, and then sends that jar's version.
-    int named = node.getProgram() ? EARLIER : releaseOf(node.getVersion());
-    return named < UNNUMBERED ? named : EARLIER;
-  }
-
-  public static int releaseOf(AdministrationReply replica) {
-    return replica.getRelease() != 0
-        ? replica.getRelease()
-        : Math.min(releaseOf(replica.getVersion()), UNNUMBERED);
-  }
-
   /**
-   * @param programVersion such as "0.8.0"; any other text counts as {@link #UNNUMBERED}
+   * @param programVersion such as "0.10.0"; any other text counts as {@link #LATEST}
    */
   public static int releaseOf(String programVersion) {
     Matcher parts = PROGRAM_VERSION.matcher(programVersion);
-    return parts.matches() ? Integer.parseInt(parts.group(1)) : UNNUMBERED;
+    return parts.matches() ? Integer.parseInt(parts.group(1)) : LATEST;
   }
 
   /** The name of a release, for people. */
   public static String name(int release) {
-    return release == EARLIER ? "0.8.0 or older" : "0." + release + ".0";
+    return release == UNNUMBERED ? "0.9.0 or older" : "0." + release + ".0";
   }
 
   /** Why a cluster does not take a process of a release that it does not admit. */
@@ -100,6 +77,6 @@ public final class ClusterVersion {
     return ("%s runs RegionFS %s, and this is %s: a running cluster is upgraded by one release at a"
             + " time. Upgrade all its processes to %s first, or unmount all hosts, stop all"
             + " replicas, and start them with %s")
-        .formatted(process, name(release), name(LATEST), name(release + 1), name(LATEST));
+        .formatted(process, name(release), name(LATEST), name(PREVIOUS), name(LATEST));
   }
 }

@@ -154,14 +154,12 @@ public interface Metadata extends AutoCloseable {
   /**
    * As {@link #list}, but of a cache's entries only those that programs have made, and the
    * directories that have such entries at any depth. A page fits into an extended attribute.
-   * EOPNOTSUPP during an upgrade.
    */
   DirectoryPage listNew(InodeId directory, long afterCookie);
 
   /**
    * Further {@link io.regionfs.model.NewNamesPage#HIDDEN_ATTRIBUTE hidden names} of a cache's
-   * directory, as ISO 8859-1; none at the end. A page fits into an extended attribute. EOPNOTSUPP
-   * during an upgrade.
+   * directory, as ISO 8859-1; none at the end. A page fits into an extended attribute.
    *
    * @param known how many the caller has already
    */
@@ -174,7 +172,7 @@ public interface Metadata extends AutoCloseable {
 
   /**
    * How many files below the directory show an origin's file of a writable cache that has changed
-   * since this time. EOPNOTSUPP during an upgrade.
+   * since this time.
    */
   long countNewerAtOrigins(InodeId directory, Instant since);
 
@@ -596,7 +594,7 @@ public interface Metadata extends AutoCloseable {
       long capacityBytes, long usedBytes, long availableBytes, long inodes, long maxInodes) {}
 
   /**
-   * @param clusterVersion see {@link ClusterVersion}; 0: the leader is too old to tell
+   * @param clusterVersion see {@link ClusterVersion}
    * @param heldBackBy the processes that keep the version from rising
    */
   record ServiceReport(

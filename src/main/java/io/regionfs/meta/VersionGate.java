@@ -19,17 +19,8 @@ import java.util.stream.Collectors;
  * comparison.
  */
 public final class VersionGate {
-  /** The name of the row for the promise that all hosts have written their mappings back. */
-  public static final String WRITE_BACK = "write_back";
-
   /** The name of the row for changes of the origin's files in a writable cache. */
   public static final String COPY_UP = "CopyUp.bytes";
-
-  /** The name of the row for {@link Metadata#WORD}. */
-  public static final String WORD_SIZE = "word_size";
-
-  /** The name of the row for the calls to homes that operate on words for mounts, and wait. */
-  public static final String WORDS = "words";
 
   /** What this release has added. The next release deletes these rows. */
   static final List<Row> TABLE =

@@ -161,14 +161,6 @@ final class RequestRouter {
       return refuse(Errno.EINVAL, "a command needs the id of its client and a number");
     }
     commands++;
-    if (request.getRelease() == 0 && command.operation().hasAddReplica()) {
-      return now.upgrade
-          .refusalOfUnnumbered(command.operation().getAddReplica().getId())
-          .thenCompose(refusal ->
-              refusal == null
-                  ? now.command(request, command)
-                  : CompletableFuture.completedFuture(refusal));
-    }
     CompletableFuture<Reply> answer = now.command(request, command);
     return command.operation().hasOpenSession() ? withVersion(now, answer) : answer;
   }

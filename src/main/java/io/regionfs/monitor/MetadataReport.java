@@ -100,12 +100,14 @@ public final class MetadataReport {
     }
   }
 
-  /** A leader of 0.9.0 names nobody, and it holds the version back itself. */
+  /** A leader of the previous release names nobody, and it holds the version back itself. */
   private static NodeStatus.Version version(Metadata.ServiceReport report) {
-    String release = ClusterVersion.name(ClusterVersion.inForce(report.clusterVersion()));
+    String release = ClusterVersion.name(report.clusterVersion());
+    boolean isLeaderOlder =
+        report.clusterVersion() < ClusterVersion.LATEST && report.heldBackBy().isEmpty();
     return new NodeStatus.Version(
         release,
-        report.clusterVersion() == 0
+        isLeaderOlder
             ? List.of("the leader at " + report.leader() + " (" + release + ")")
             : report.heldBackBy());
   }

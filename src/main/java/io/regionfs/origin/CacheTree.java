@@ -120,14 +120,8 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
     return metadata.listWithAttributes(top, 0).getEntriesList().isEmpty();
   }
 
-  /** EOPNOTSUPP if the service or a host would ignore them. */
   public void addOptions(CacheOptions options) {
     var _ = metadata.changeCache(change(top).setOptions(options));
-    if (!record().hasOptions()) {
-      throw new FsException(
-          Errno.EOPNOTSUPP,
-          "the metadata service does not know --exclude and --writable: upgrade it first");
-    }
   }
 
   /** Whether an inode in a writable cache shows the origin, and was not made by a program. */
@@ -206,17 +200,11 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
    */
   Map<String, Long> hiddenNames(InodeId directory) {
     Map<String, Long> names = new HashMap<>();
-    try {
-      List<Metadata.HiddenName> page;
-      do {
-        page = metadata.hiddenNames(directory, names.size());
-        page.forEach(hidden -> names.put(hidden.name(), hidden.version()));
-      } while (!page.isEmpty());
-    } catch (FsException e) {
-      if (e.errno() != Errno.EOPNOTSUPP) { // no name is hidden before an upgrade has ended
-        throw e;
-      }
-    }
+    List<Metadata.HiddenName> page;
+    do {
+      page = metadata.hiddenNames(directory, names.size());
+      page.forEach(hidden -> names.put(hidden.name(), hidden.version()));
+    } while (!page.isEmpty());
     return names;
   }
 

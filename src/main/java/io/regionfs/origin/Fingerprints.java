@@ -44,14 +44,14 @@ final class Fingerprints {
   private volatile Question others = (file, forerunner) -> null;
 
   /**
-   * @param inodeMarks as {@link FileIdentities#ofInode}; 0 from a host of 0.9.0
+   * @param inodeMarks as {@link FileIdentities#ofInode}
    */
   record Print(long inodeNumber, long inodeMarks, long size, long sample) {
     /** Whether a fingerprint that this host has just taken shows the same file and ends. */
     boolean matches(@Nullable Print taken) {
       return taken != null
           && inodeNumber == taken.inodeNumber
-          && (inodeMarks == 0 || inodeMarks == taken.inodeMarks)
+          && inodeMarks == taken.inodeMarks
           && size == taken.size
           && sample == taken.sample;
     }

@@ -16,7 +16,6 @@ import io.regionfs.archive.snapshot.Workers;
 import io.regionfs.model.DatabaseJournals;
 import java.io.IOException;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -43,9 +42,6 @@ final class MissingFiles {
 
   /** The files that have lost stores into their mappings. */
   private Map<String, Loss> incomplete = Map.of();
-
-  /** The files that were open for writing while not all hosts could write back. */
-  private List<String> doubtful = List.of();
 
   /** Some of the busy files. */
   private final Set<String> torn = new TreeSet<>();
@@ -112,27 +108,9 @@ final class MissingFiles {
     return Lists.only(incomplete.keySet(), name -> incomplete.get(name) == loss);
   }
 
-  /** Unless all hosts have written back, each file that is open for writing may lack stores. */
-  void findDoubtful(int root, List<FileStatus> files, boolean areStoresWrittenBack)
-      throws IOException {
-    List<FileStatus> all = new ArrayList<>(files);
-    for (String name : torn()) {
-      FileStatus.of(root, name).ifPresent(all::add);
-    }
-    doubtful =
-        all.stream()
-            .filter(file -> !areStoresWrittenBack && file.isWritten())
-            .map(FileStatus::name)
-            .sorted()
-            .toList();
-  }
-
   /** A line about the files that may lack stores, though nothing was refused; empty if none. */
   Optional<String> doubt() {
-    if (!incomplete.isEmpty()) {
-      return Optional.of(LostStores.text("", incomplete));
-    }
-    return doubtful.isEmpty() ? Optional.empty() : Optional.of(LostStores.duringUpgrade(doubtful));
+    return incomplete.isEmpty() ? Optional.empty() : Optional.of(LostStores.text("", incomplete));
   }
 
   boolean hasLost() {
@@ -235,7 +213,6 @@ final class MissingFiles {
 
   void warn(int root, Manifest written, Progress progress) {
     Set<String> stored = Lists.setOf(written.entries(), Manifest.Entry::name);
-    doubtful.forEach(name -> progress.warning(name, LostStores.DURING_UPGRADE));
     for (String name : torn()) {
       progress.warning(
           name, "it changes whenever it is read, so it is stored torn, after the other files");

@@ -350,7 +350,7 @@ public final class Persister implements AutoCloseable {
     if (expectsLosses || missing.hasLost()) {
       missing.probe(root, options.excluded, digests.keySet(), workers);
     }
-    boolean areStoresWrittenBack = LostStores.writeBackAll(root);
+    LostStores.writeBackAll(root);
     var _ = missing.findIncomplete(root, options.excluded);
     missing.requireIncompleteLeftBehind(root, trusted.orElse(Manifest.NONE));
     missing.forgetRemoved(root);
@@ -372,7 +372,6 @@ public final class Persister implements AutoCloseable {
         missing.requireNoneRefused();
         throw new LostFileException(root, markedSince.get(0));
       }
-      missing.findDoubtful(root, snapshot.statuses(), areStoresWrittenBack);
       Manifest.Header header = header(base, source, root, snapshot);
       snapshot.addTorn(missing.torn());
       requireWhole(snapshot, trusted);

@@ -22,9 +22,6 @@ public final class LockRecords {
   private static final int EXCLUSIVE = 2;
   private static final int LOST = 4;
 
-  /** The last field of a request is its place. Only 0.9.0 still reads this flag. */
-  private static final int PLACED = 8;
-
   private final RecordTable table;
   private final List<Integer> inherited;
   private final List<Integer> inheritedWaits;
@@ -90,8 +87,7 @@ public final class LockRecords {
     long flags =
         (lock.owner.flock ? FLOCK : 0)
             | (lock.range.exclusive() ? EXCLUSIVE : 0)
-            | (lock.lost ? LOST : 0)
-            | (kind == Kind.LOCK_WAIT ? PLACED : 0);
+            | (lock.lost ? LOST : 0);
     return table.add(
         kind,
         lock.handle,

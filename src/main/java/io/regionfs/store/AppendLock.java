@@ -146,7 +146,7 @@ public final class AppendLock {
     Place before = places == null ? null : places.remove(waiter);
     long since = beganAt;
     if (before != null && now - before.askedAt < SILENT_NANOS && before.since - beganAt < 0) {
-      since = before.since; // a host of 0.9.0 does not say how long it has waited
+      since = before.since; // an operation that has begun again keeps its place
     }
     if (!isOwedToAnother(since, now) && tryTake()) {
       return true;

@@ -17,9 +17,6 @@ import org.jspecify.annotations.Nullable;
  * For one thread.
  */
 final class NetworkProbe {
-  private static final AgentCall.FurtherLink UNANSWERED =
-      new AgentCall.FurtherLink(null, "its release of RegionFS takes only one link: upgrade it");
-
   private final NetworkChoice first;
   private final List<NetworkChoice> further;
   private final String token = UUID.randomUUID().toString();
@@ -101,8 +98,7 @@ final class NetworkProbe {
   }
 
   private AgentCall.FurtherLink answerOf(String host, int link) {
-    List<AgentCall.FurtherLink> answers = portsOf(host).further();
-    return link < answers.size() ? answers.get(link) : UNANSWERED;
+    return portsOf(host).further().get(link);
   }
 
   private AgentCall.Ports portsOf(String host) {

@@ -16,6 +16,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class ServiceProbeTest {
   private static final InetSocketAddress ADDRESS =
@@ -34,6 +36,24 @@ class ServiceProbeTest {
           .isInstanceOf(IOException.class)
           .hasMessageContainingAll("127.0.0.1:7470", "check the address");
       assertThat(Duration.ofNanos(System.nanoTime() - start)).isLessThan(Duration.ofSeconds(15));
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "0, the metadata service runs RegionFS 0.9.0 or older",
+    "9, the cluster still works as 0.9.0",
+    "99, the cluster works as 0.99.0"
+  })
+  void aClusterThatIsTooFarAwayIsRefused(int version, String reason) throws Exception {
+    Reply.Builder leads = Reply.newBuilder();
+    leads.getServiceBuilder().setClusterVersion(version);
+    try (LocalTransport transport = new LocalTransport();
+        RpcServer service =
+            transport.serve(ADDRESS, (request, responder) -> responder.reply(leads.build()))) {
+      assertThatThrownBy(
+              () -> ServiceProbe.awaitService(transport, List.of(service.address()), SILENCE))
+          .hasMessageContainingAll(reason, ClusterVersion.name(ClusterVersion.LATEST));
     }
   }
 

@@ -64,7 +64,7 @@ class BlockedListingTest {
 
   private FileMessages.ListDirectories both() {
     return new FileMessages.ListDirectories(
-        List.of(directory, closed.value()), 0, List.of("/closed/directory", "/closed"), true);
+        List.of(directory, closed.value()), 0, List.of("/closed/directory", "/closed"));
   }
 
   private UserPaths pathsOf(Credentials user) {

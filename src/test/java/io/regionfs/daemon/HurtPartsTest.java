@@ -55,7 +55,7 @@ class HurtPartsTest {
   }
 
   private List<Integer> emptyParts() {
-    var root = new FileMessages.ListDirectories(List.of(InodeId.ROOT.value()), 0, List.of(), false);
+    var root = new FileMessages.ListDirectories(List.of(InodeId.ROOT.value()), 0, List.of());
     return operator.tree().list(root).entries().get(0).emptyParts();
   }
 

@@ -176,7 +176,7 @@ public final class Operator {
   /** All regular files below a directory, as commands find them. */
   public List<FileMessages.Entry> filesBelow(InodeId directory) {
     List<FileMessages.Entry> files = new ArrayList<>();
-    var request = new FileMessages.ListDirectories(List.of(directory.value()), 0, List.of(), false);
+    var request = new FileMessages.ListDirectories(List.of(directory.value()), 0, List.of());
     for (FileMessages.Entry entry : tree().list(request).entries()) {
       if (entry.isFile()) {
         files.add(entry);

@@ -175,8 +175,7 @@ public final class RemoteHost implements AutoCloseable {
               if (method.getName().equals("attributes")) {
                 return file((InodeId) arguments[0]);
               }
-              if (method.getName().equals("distrustRecentNodes")
-                  || method.getName().equals("requireVersionFor")) {
+              if (method.getName().equals("distrustRecentNodes")) {
                 return null;
               }
               if (method.getName().equals("isKnownToBeAway")) {

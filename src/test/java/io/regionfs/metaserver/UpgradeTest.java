@@ -67,7 +67,7 @@ class UpgradeTest {
   }
 
   private static AddNode.Builder tooOld(String name) {
-    return node(name).setVersion("0.9.0").setKnowsCacheOptions(true);
+    return node(name).setRelease(ClusterVersion.UNNUMBERED);
   }
 
   private static AddNode.Builder older(String name) {

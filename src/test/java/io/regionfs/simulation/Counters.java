@@ -102,8 +102,6 @@ final class Counters {
         faults.rest(
             node.process(), scheduler.someNanos(Duration.ofMillis(1), Duration.ofMillis(800)));
       }
-    } catch (FsException e) {
-      throwUnlessRefused(e);
     }
   }
 
@@ -134,8 +132,6 @@ final class Counters {
               ? WordCondition.differsFrom(seen)
               : WordCondition.atLeast(seen + scheduler.oneOf(List.of(1, 2, 10)));
       await(node, words, counter, until);
-    } catch (FsException e) {
-      throwUnlessRefused(e);
     }
   }
 
@@ -225,13 +221,6 @@ final class Counters {
     List<NodeId> present = cluster.consensus.layoutOf(file).primaries();
     return primaries.stream()
         .anyMatch(host -> !present.contains(host) && faults.outages.isAway(host));
-  }
-
-  /** Some runs have a program of the previous release. */
-  private static void throwUnlessRefused(FsException e) {
-    if (e.errno() != Errno.EOPNOTSUPP || !e.detail().contains("upgrade")) {
-      throw e;
-    }
   }
 
   /** Moves a part to any host. That may be refused. */

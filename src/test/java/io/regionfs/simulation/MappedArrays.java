@@ -4,7 +4,6 @@ import static io.regionfs.simulation.MappedPages.PAGE;
 
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.meta.ClusterVersion;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.Errno;
@@ -88,7 +87,7 @@ final class MappedArrays {
     InodeId inode = files.makeFile(directory, name, 0666, Program.CALLER).inode();
     long size = StoredArray.BYTES;
     files.setAttributes(inode, new AttributeChange(null, null, null, size, null, null));
-    if (lastNumber % 2 == 0 && node.metadata().clusterVersion() == ClusterVersion.LATEST) {
+    if (lastNumber % 2 == 0) {
       byte[] eight = {'8'};
       files.setXattr(inode, attribute(Metadata.WORD), eight, 0, Program.CALLER);
     }
@@ -176,7 +175,6 @@ final class MappedArrays {
   private void copy(Program program, StoredArray array) {
     NodeHost.Node node = program.node;
     StoredArray.Copy copy = array.new Copy();
-    boolean mayBeRefused = !hasAnyNodeHeardOfTheRise();
     array.tell(node, "copy ...");
     try {
       var _ = node.calls().xattr(directory, attribute("regionfs.write_back"));
@@ -195,15 +193,8 @@ final class MappedArrays {
       }
       array.tell(node, "is copied");
     } catch (FsException e) {
-      if (!(mayBeRefused && e.errno() == Errno.EOPNOTSUPP)) {
-        requireExplained(array, e);
-      }
+      requireExplained(array, e);
     }
-  }
-
-  private boolean hasAnyNodeHeardOfTheRise() {
-    return cluster.running().stream()
-        .anyMatch(host -> host.metadata().clusterVersion() == ClusterVersion.LATEST);
   }
 
   private static boolean isMarked(NodeHost.Node node, InodeId inode) {

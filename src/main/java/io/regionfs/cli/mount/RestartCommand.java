@@ -123,7 +123,7 @@ public final class RestartCommand implements Callable<Integer> {
   private static void checkReleases(RunningMounts.Entry mount, RestartMessages.Running running) {
     int release = ClusterVersion.releaseOf(running.version());
     requireRecent("the mount at " + mount.mountPoint(), release);
-    if (mount.ownsCluster() && release <= ClusterVersion.UNNUMBERED) {
+    if (mount.ownsCluster() && release < ClusterVersion.LATEST) {
       for (HostMessages.Host host : mount.control().ask(ControlCommand.HOSTS).hosts()) {
         if (host.alive() && !host.program() && host.version() != null) {
           requireRecent("host " + host.name(), ClusterVersion.releaseOf(host.version()));

@@ -67,10 +67,7 @@ public final class LockText {
           Counts.of(omitted, "more lock or wait is", "more locks or waits are") + " not shown");
     }
     if (!silent.isEmpty()) {
-      gaps.add(
-          "no answer about locks from "
-              + TerminalText.escape(String.join(", ", silent))
-              + " (silent, or an older release)");
+      gaps.add("no answer about locks from " + TerminalText.escape(String.join(", ", silent)));
     }
     return gaps;
   }

@@ -91,9 +91,7 @@ final class TopTable {
       table.plain("");
       report.persisted().forEach(one -> table.plain(PersistedText.line(one, report.time())));
     }
-    if (report.locks() != null) {
-      table.locks(report.locks(), skip);
-    }
+    table.locks(report.locks(), skip);
     List<ActivityReply.FileUse> files = report.files();
     if (!files.isEmpty()) {
       table.files(files, skip);

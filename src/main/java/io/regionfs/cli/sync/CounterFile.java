@@ -18,7 +18,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.OptionalLong;
 import java.util.concurrent.locks.LockSupport;
-import java.util.stream.Stream;
 
 /**
  * The first word of a file in a mount. Its calls are thread-safe. Deadlines are values of {@link
@@ -155,7 +154,7 @@ final class CounterFile implements AutoCloseable {
       return "it has fewer than 8 bytes, so it is no counter: remove it, or name another file";
     }
     if (is(failure, Errno.EOPNOTSUPP)) {
-      return "the file is replicated, or a host runs a RegionFS before 0.10.0: see the mount's log";
+      return "the file is replicated: set user.regionfs.replicas to 1";
     }
     if (is(failure, Errno.EPERM)) {
       return "the file is sealed or in a read-only cache, so the wait could never end: name another file";

@@ -2,7 +2,7 @@ package io.regionfs.daemon.meta;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.admin.ReplicaCalls;
-import io.regionfs.client.OlderProcesses;
+import io.regionfs.client.ServiceProbe;
 import io.regionfs.daemon.state.ReplicaIdentity;
 import io.regionfs.meta.ClusterVersion;
 import io.regionfs.model.Errno;
@@ -83,22 +83,23 @@ public final class ClusterBootstrap implements RpcHandler {
     return conclusion.member();
   }
 
-  /** As a leader, this replica would cut off the hosts that are too old for it. */
+  /** As a leader, this replica would cut off the processes that are too old for it. */
   private String refusalOfOlder(Map<Integer, AdministrationReply> answers)
       throws InterruptedException {
     for (AdministrationReply answer : answers.values()) {
-      String refusal = OlderProcesses.refusalOf(answer);
-      RpcClient replica = others.get(answer.getId());
-      boolean takesAnyHost = answer.getRelease() == 0 && answer.getLeader() == answer.getId();
-      if (refusal.isEmpty() && takesAnyHost && replica != null) {
-        try {
-          refusal = OlderProcesses.refusalOfHosts(replica);
-        } catch (RpcException e) {
-          LOG.debug("Replica {} does not list the hosts: {}", answer.getId(), e.getMessage());
-        }
+      if (answer.getRelease() < ClusterVersion.PREVIOUS) {
+        return ClusterVersion.tooOld("metadata replica " + answer.getId(), answer.getRelease());
       }
-      if (!refusal.isEmpty()) {
-        return refusal;
+    }
+    for (AdministrationReply answer : answers.values()) {
+      RpcClient replica = others.get(answer.getId());
+      boolean isOlder = answer.getRelease() < ClusterVersion.LATEST;
+      if (isOlder && answer.getLeader() == answer.getId() && replica != null) {
+        try {
+          return ServiceProbe.refusalBy(replica); // the upgrade before may not have ended
+        } catch (RpcException e) {
+          LOG.debug("Replica {} does not name the version: {}", answer.getId(), e.getMessage());
+        }
       }
     }
     return "";

@@ -13,7 +13,6 @@ import io.regionfs.data.parts.LayoutRegion;
 import io.regionfs.data.parts.MultipartRegion;
 import io.regionfs.data.parts.Parts;
 import io.regionfs.data.words.WordWaits;
-import io.regionfs.meta.VersionGate;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
@@ -431,19 +430,6 @@ public final class RemoteMemory implements AutoCloseable {
       if (RemoteReader.read(transfer, batch.offset(i), batch.end(i), local) < length) {
         throw new FsException(Errno.ENXIO, "the region has become shorter");
       }
-    }
-  }
-
-  /** False while a home may be of a release that keeps no waiters. */
-  public boolean canWaitAtHome() {
-    try {
-      homes.metadata().requireVersionFor(VersionGate.WORDS);
-      return true;
-    } catch (FsException e) {
-      if (e.errno() != Errno.EOPNOTSUPP) {
-        throw e;
-      }
-      return false;
     }
   }
 

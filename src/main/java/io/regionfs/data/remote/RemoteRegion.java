@@ -173,8 +173,7 @@ final class RemoteRegion implements Region {
                   Attach.newBuilder()
                       .setMayBeNew(mayBeNew)
                       .setHasAtomics(homes.hasAtomics())
-                      .setStampsWrites(true)
-                      .setMarksCards(true))
+                      .setStampsWrites(true))
               .build();
       long askedAt = homes.environment().nanos();
       RemoteRegionState made =

@@ -13,7 +13,7 @@ import io.regionfs.proto.WordUsed;
 public final class WordMessages {
   private WordMessages() {}
 
-  /** A change of the library has no id, and takes the form that 0.9.0 understands. */
+  /** A change of the library has no id, and takes a shorter form. */
   public static HomeCall.Builder message(WordCall call) {
     WordChange change = call.change();
     if (change != null && call.id() == 0 && change.kind() != WordChange.Kind.SWAP) {

@@ -1,7 +1,6 @@
 package io.regionfs.fs.xattrs;
 
 import io.regionfs.meta.Metadata;
-import io.regionfs.meta.VersionGate;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
@@ -33,7 +32,7 @@ public final class WordAttribute {
     return metadata.xattr(inode, NAME);
   }
 
-  /** EINVAL unless the value is 2, 4 or 8. EOPNOTSUPP during an upgrade. */
+  /** EINVAL unless the value is 2, 4 or 8. */
   void set(InodeId inode, byte[] value, int flags) {
     FileType type = metadata.attributes(inode).type();
     if (type != FileType.FILE && type != FileType.DIRECTORY) {
@@ -43,11 +42,6 @@ public final class WordAttribute {
     String bytes = UserInput.strip(new String(value, StandardCharsets.UTF_8));
     if (!bytes.matches("[248]")) {
       throw AttributeRefusal.of(Metadata.WORD, Errno.EINVAL, "it can be 2, 4 or 8");
-    }
-    try {
-      metadata.requireVersionFor(VersionGate.WORD_SIZE);
-    } catch (FsException e) {
-      throw AttributeRefusal.of(Metadata.WORD, e.errno(), e.detail());
     }
     metadata.setXattr(inode, NAME, bytes.getBytes(StandardCharsets.UTF_8), flags);
     onChanged(inode);

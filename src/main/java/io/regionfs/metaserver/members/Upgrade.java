@@ -103,7 +103,7 @@ public final class Upgrade {
     });
     for (Nodes.Member member : names.nodes().all()) {
       AddNode node = member.identity();
-      int release = ClusterVersion.releaseOf(node);
+      int release = node.getRelease();
       if (member.isLiving() && release < ClusterVersion.LATEST) {
         older.add(described((node.getProgram() ? "program " : "host ") + node.getName(), release));
       }
@@ -125,51 +125,19 @@ public final class Upgrade {
    */
   public @Nullable Reply refusal(Request request) {
     int version = names.clusterVersion();
-    int release = releaseOf(request);
+    int release = request.getRelease();
     if (ClusterVersion.admits(version, release) || request.hasQuery() || request.hasPing()) {
       return null;
     }
     Operation operation = request.getOperation();
-    if (operation.hasOpenSession() && request.getRelease() == 0) {
-      return FixedReplies.DONE; // opens none. Only the join, which follows, tells the release
+    if (operation.hasOpenSession() && release == ClusterVersion.UNNUMBERED) {
+      return FixedReplies.DONE; // opens none. The join or registration that follows is refused
     }
-    // A replica repeats its registration after any error but EINVAL. A node of 0.9.0 takes EINVAL
-    // for the end of its journal.
+    // A replica repeats its registration after any error but EINVAL. A node takes EINVAL for the
+    // end of its journal.
     boolean registers =
         operation.hasOpenSession() || operation.hasFound() || operation.hasAddReplica();
     return FixedReplies.refusal(
         registers ? Errno.EINVAL : Errno.EPROTONOSUPPORT, ClusterVersion.refusal(version, release));
-  }
-
-  private int releaseOf(Request request) {
-    if (request.getRelease() != 0) {
-      return request.getRelease();
-    }
-    if (request.getMembership().hasJoin()) {
-      return ClusterVersion.releaseOf(request.getMembership().getJoin());
-    }
-    int node = Math.max(request.getSender().getNode(), request.getNode());
-    Nodes.Member member =
-        names.nodes().find(Math.max(node, request.getMembership().getRenew().getNode()));
-    int joinedAs =
-        member == null ? ClusterVersion.UNNUMBERED : ClusterVersion.releaseOf(member.identity());
-    return Math.min(joinedAs, ClusterVersion.UNNUMBERED);
-  }
-
-  /**
-   * As {@link #refusal}, for the registration of a replica that sends no release: only its status
-   * tells 0.9.0 from earlier ones.
-   */
-  public CompletableFuture<@Nullable Reply> refusalOfUnnumbered(int replica) {
-    return voters
-        .ask()
-        .thenApply(answers -> {
-          int release =
-              answers.getOrDefault(replica, OptionalInt.empty()).orElse(ClusterVersion.UNNUMBERED);
-          int version = names.clusterVersion();
-          return release >= version
-              ? null
-              : FixedReplies.refusal(Errno.EINVAL, ClusterVersion.refusal(version, release));
-        });
   }
 }

@@ -1,6 +1,5 @@
 package io.regionfs.metaserver.state;
 
-import io.regionfs.meta.ClusterVersion;
 import io.regionfs.metaserver.state.records.Fingerprint;
 import io.regionfs.metaserver.state.records.Nodes;
 import io.regionfs.metaserver.state.records.RefusedException;
@@ -49,7 +48,7 @@ final class ClusterIdentity {
 
   /** EBUSY if an older node has joined since the leader has looked. */
   void raiseVersion(int next, Nodes nodes) {
-    Nodes.Member older = nodes.livingWithout(node -> ClusterVersion.releaseOf(node) >= next);
+    Nodes.Member older = nodes.livingWithout(node -> node.getRelease() >= next);
     if (older != null) {
       throw new RefusedException(Errno.EBUSY, older.identity().getName() + " is older");
     }
@@ -58,8 +57,7 @@ final class ClusterIdentity {
 
   /** EPROTONOSUPPORT if the version has risen since the leader has admitted the node. */
   void checkRelease(AddNode node) {
-    int release = ClusterVersion.releaseOf(node);
-    if (release < version) {
+    if (node.getRelease() < version) {
       throw new RefusedException(
           Errno.EPROTONOSUPPORT, "the cluster's version has risen to " + version + " meanwhile");
     }

@@ -1,6 +1,5 @@
 package io.regionfs.metaserver.term;
 
-import io.regionfs.meta.ClusterVersion;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.MetadataProtocol;
 import io.regionfs.metaserver.log.ReplicaGroup;
@@ -70,7 +69,7 @@ public final class VoterReleases {
       InetSocketAddress address = Messages.replicaAddress(voter.getAddress());
       AdministrationReply status = clients.call(address, STATUS, DEADLINE).getAdministration();
       if (status.getId() == voter.getId()) {
-        return OptionalInt.of(ClusterVersion.releaseOf(status));
+        return OptionalInt.of(status.getRelease());
       }
     } catch (RpcException | FsException e) {
       LOG.debug("Replica {} does not answer: {}", voter.getId(), e.getMessage());

@@ -228,7 +228,7 @@ function showLocks({uses, omitted, silent}) {
   ]);
   const gaps = [
     omitted > 0 && `${Format.of(omitted, 'more is', 'more are')} not shown.`,
-    silent.length > 0 && `No answer about locks from ${silent.join(', ')} (silent, or an older release).`,
+    silent.length > 0 && `No answer about locks from ${silent.join(', ')}.`,
   ].filter(Boolean);
   document.querySelector('#locks .note').textContent = gaps.join(' ');
   find('locks').hidden &&= gaps.length === 0;

@@ -183,8 +183,7 @@ class UserCommandsIT {
     for (List<String> paths : List.of(List.<String>of(), List.of("/open"))) {
       FileMessages.Listing listing =
           node.ask(
-              ControlCommand.TREE,
-              new FileMessages.ListDirectories(List.of(directory), 0, paths, true));
+              ControlCommand.TREE, new FileMessages.ListDirectories(List.of(directory), 0, paths));
       assertThat(listing.entries()).isEmpty();
       assertThat(listing.denied()).containsExactly(0);
     }

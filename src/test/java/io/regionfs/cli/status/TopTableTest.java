@@ -27,6 +27,7 @@ class TopTableTest {
                          {"host": "a", "inode": 6, "path": null, "storedAt": ["b"], "cachedAt": ["a", "c"]}],
                    "caches": [{"kind": "evicting", "directory": "/cc", "hits": 199, "misses": 1, "evictions": 12},
                               {"kind": "replicas", "directory": null}],
+               "locks": {},
                "trouble": [{"host": "c", "text": "is down", "cure": "mount there"}]}
               """),
           ActivityReply.class);

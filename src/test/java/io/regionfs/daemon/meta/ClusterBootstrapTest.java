@@ -7,6 +7,7 @@ import io.regionfs.admin.ReplicaCalls;
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.ReplicaIdentity;
+import io.regionfs.meta.ClusterVersion;
 import io.regionfs.model.Errno;
 import io.regionfs.proto.Administration;
 import io.regionfs.proto.AdministrationReply;
@@ -64,6 +65,7 @@ class ClusterBootstrapTest {
   void aJoinerFindsALeaderThatItsListDoesNotName() throws Exception {
     AdministrationReply.Builder known =
         AdministrationReply.newBuilder()
+            .setRelease(ClusterVersion.LATEST)
             .setClusterId("c")
             .setTerm(2)
             .setLeader(3)
@@ -82,6 +84,22 @@ class ClusterBootstrapTest {
             Map.of(1, transport.client(address(1))),
             transport::client);
     assertThat(Objects.requireNonNull(joiner.attempt()).clusterId()).isEqualTo("c");
+  }
+
+  @Test
+  void aReplicaDoesNotStartBesideProcessesThatAreTwoReleasesOlder() throws Exception {
+    Reply.Builder hello = Reply.newBuilder();
+    hello.getAdministrationBuilder().setId(1).setLeader(1);
+    Reply.Builder service = Reply.newBuilder();
+    service.getServiceBuilder().setClusterVersion(ClusterVersion.PREVIOUS - 1);
+    transport.serve(
+        address(1),
+        (request, responder) -> responder.reply((request.hasQuery() ? service : hello).build()));
+    ClusterBootstrap second = start(2);
+
+    assertThatThrownBy(second::attempt).hasMessageContaining("replica 1 runs RegionFS 0.9.0");
+    hello.getAdministrationBuilder().setRelease(ClusterVersion.PREVIOUS);
+    assertThatThrownBy(second::attempt).hasMessageContaining("the cluster still works as");
   }
 
   @Test
