@@ -77,7 +77,22 @@ public enum StoredState {
    * writable, excludes "*.tmp" and has the new file train/index. disk/ is root's disk cache with
    * the five pieces of the origin /var/tmp/stored/origin: sample, train/large and train/sparse.
    */
-  RELEASE_0_9_0("/release-0.9.0/state.tar.gz");
+  RELEASE_0_9_0("/release-0.9.0/state.tar.gz"),
+
+  /**
+   * Of commit 1dd92a4e, with a log, a snapshot and a target like the last one's.
+   *
+   * <pre>
+   *   origin/        of the writable cache /cache. Programs have appended to train/changed, made
+   *                  train/index, renamed train/renamed to moved, and removed train/removed and old
+   *   cache-target/  a generation of that cache
+   *   disk/          root's disk cache, with the pieces of sample and train/large among others
+   *   words-target/  a generation with the file "shared": the word 42 at 0, a barrier for two after
+   *                  three rounds at 8, an event that is set at 16, and at 24 a queue for three
+   *                  items of 16 bytes, which has wrapped around and holds "three" and "four"
+   * </pre>
+   */
+  RELEASE_0_10_0("/release-0.10.0/state.tar.gz");
 
   private final String resource;
 

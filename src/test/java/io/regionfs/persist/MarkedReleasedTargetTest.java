@@ -19,7 +19,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Today's commands on the targets of releases whose checkpoints have a marker. */
 @ParameterizedClass
-@EnumSource(names = {"RELEASE_0_8_0", "RELEASE_0_9_0"})
+@EnumSource(names = {"RELEASE_0_8_0", "RELEASE_0_9_0", "RELEASE_0_10_0"})
 class MarkedReleasedTargetTest {
   private static final int REPEATS = 600_000;
 

@@ -207,4 +207,26 @@ class PieceFilesTest {
     }
     assertThat(pieces()).containsExactlyInAnyOrderElementsOf(old);
   }
+
+  @Test
+  void thePiecesOfTheTenthReleaseAreFound(@TempDir Path stored) throws Exception {
+    StoredState.RELEASE_0_10_0.unpack(stored);
+    Files.move(stored.resolve("disk/regionfs-cache-0"), own());
+    PieceFiles store = open(40);
+    String origin = String.join("\0", "/var/tmp/stored/origin", "", "0");
+    String time = "2027-01-09T02:09:28.446299274Z";
+    String version = String.join(" ", "3000000", time, time, "0", "4789701463094971231");
+    byte[] large = Files.readAllBytes(stored.resolve("origin/train/large"));
+    int pieceBytes = 2 << 20;
+
+    for (int start = 0; start < large.length; start += pieceBytes) {
+      int length = Math.min(pieceBytes, large.length - start);
+      try (PieceBuffer piece = new PieceBuffer(length, 0, length)) {
+        PieceKey key = new PieceKey(origin, "train/large", start / pieceBytes, version);
+        assertThat(store.read(key, piece)).isEqualTo(Found.PIECE);
+        assertThat(Memory.bytes(piece.addressOf(0), length))
+            .isEqualTo(Arrays.copyOfRange(large, start, start + length));
+      }
+    }
+  }
 }

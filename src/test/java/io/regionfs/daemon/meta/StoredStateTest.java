@@ -50,6 +50,7 @@ class StoredStateTest {
   private static final long FINGERPRINT_OF_0_7_0 = 0x79bf1e8fd0c822d6L;
   private static final long FINGERPRINT_OF_0_8_0 = 0xe6e3988fc1f09da5L;
   private static final long FINGERPRINT_OF_0_9_0 = 0x7014b6b21cfa3aaL;
+  private static final long FINGERPRINT_OF_0_10_0 = 0xd2aa6635dd4c0ccdL;
 
   private static final long EXPORTED = 35;
   private static final long UNLINKED = 36;
@@ -188,6 +189,21 @@ class StoredStateTest {
           assertThat(tree(state))
               .contains("/cache/train/sparse: ", "/cache/train/index: ", "/stripes/two: ")
               .doesNotContain("left-out.tmp");
+          assertThat(state.hasMetOldEntries()).isFalse();
+        });
+  }
+
+  @Test
+  void theTenthReleaseKeepsTheChangesOfItsWritableCache() throws Exception {
+    openBoth(
+        StoredState.RELEASE_0_10_0,
+        state -> {
+          assertThat(state.fingerprint()).isEqualTo(FINGERPRINT_OF_0_10_0);
+          assertThat(tree(state))
+              .contains("/cache/moved: ", "/cache/train/index: ", "/cache/train/large: ")
+              .containsPattern("/cache/train/changed: .* size 13 ")
+              .doesNotContain("/cache/old", "/cache/train/removed", "/cache/train/renamed");
+          assertThat(state.inodes().hiddenNames().records()).hasSize(2);
           assertThat(state.hasMetOldEntries()).isFalse();
         });
   }
