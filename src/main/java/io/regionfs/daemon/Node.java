@@ -284,6 +284,7 @@ public final class Node implements ServingProcess {
             () ->
                 joined(
                     trouble(transports.fabric()),
+                    core().remote().linkTrouble(),
                     lent.cleaners().trouble(),
                     next.trouble(),
                     core().diskTrouble(),

@@ -362,7 +362,7 @@ public final class NodeCore {
     return impatient;
   }
 
-  RemoteRegions remote() {
+  public RemoteRegions remote() {
     return remote;
   }
 

@@ -51,7 +51,7 @@ public final class GuardedHandler implements RpcHandler {
   @SuppressWarnings("CatchingUnchecked") // the caller must get a reply, whatever the handler throws
   private void answer(Request request, RpcResponder responder) {
     if (request.hasPing()) {
-      responder.reply(Reply.getDefaultInstance());
+      responder.reply(Pings.answer(request));
       return;
     }
     RpcResponder once = new OneReply(responder);

@@ -78,6 +78,16 @@ public interface RpcTransport extends AutoCloseable {
     return new Route(List.of(), 0);
   }
 
+  /**
+   * Makes a client that keeps to one link.
+   *
+   * @param address the peer's on that link
+   */
+  @MustBeClosed
+  default RpcClient clientOver(int link, InetSocketAddress address) {
+    return client(address);
+  }
+
   /** Notes the further addresses of a peer, as messages carry them. */
   default void learn(InetSocketAddress peer, List<ByteString> furtherIps) {}
 

@@ -23,6 +23,8 @@ record Fault(Kind kind, String target, Duration lasts) {
     /** Of a host with two links. It excuses no error. */
     CUT_FIRST_LINK("without its first link"),
     CUT_SECOND_LINK("without its second link"),
+    NARROW_FIRST_LINK("getting no large frames over its first link"),
+    NARROW_SECOND_LINK("sending no large frames over its second link"),
     /** The network lets little through. */
     SLOW("slowed down"),
     KILL_LEADER("killed as the leader"),

@@ -64,8 +64,10 @@ final class Injury implements Callable<String> {
       case PAUSE -> well(commands.cluster("pause", target));
       case CUT -> well(commands.cluster("cut", target));
       case BRIEF_CUT -> cutTransfers(target);
-      case CUT_FIRST_LINK -> cutLink(target, 1);
-      case CUT_SECOND_LINK -> cutLink(target, 2);
+      case CUT_FIRST_LINK -> hurtLink("cut", target, 1);
+      case CUT_SECOND_LINK -> hurtLink("cut", target, 2);
+      case NARROW_FIRST_LINK -> hurtLink("narrow", target, 1, "in");
+      case NARROW_SECOND_LINK -> hurtLink("narrow", target, 2, "out");
       case SLOW -> well(commands.cluster("slow", target));
       case FULL_DISK -> well(commands.cluster("fill", target));
       case FULL_MEMORY -> fillMemory();
@@ -109,9 +111,9 @@ final class Injury implements Callable<String> {
     well(commands.cluster("cut", target));
   }
 
-  private void cutLink(String target, int link) throws IOException, InterruptedException {
+  private void hurtLink(Object... command) throws IOException, InterruptedException {
     crew.askForLargeAppends();
-    well(commands.cluster("cut", target, link));
+    well(commands.cluster(command));
   }
 
   /** On a slow machine, asking for the leader may time out. Empty if it does each time. */
@@ -128,7 +130,14 @@ final class Injury implements Callable<String> {
     switch (fault.kind()) {
       case KILL, POWER_OFF, KILL_LEADER -> start(target);
       case PAUSE -> well(commands.cluster("resume", target));
-      case CUT, BRIEF_CUT, CUT_FIRST_LINK, CUT_SECOND_LINK, SLOW, FULL_DISK ->
+      case CUT,
+          BRIEF_CUT,
+          CUT_FIRST_LINK,
+          CUT_SECOND_LINK,
+          NARROW_FIRST_LINK,
+          NARROW_SECOND_LINK,
+          SLOW,
+          FULL_DISK ->
           well(commands.cluster("heal", target));
       case FULL_MEMORY -> well(commands.run(MINUTE, "rm", "-f", filler()));
       case MOVE, TRANSFER, LARGE_JOB, CLEAN -> {}

@@ -54,7 +54,12 @@ final class Plan {
           Kind.KILL_LEADER,
           Kind.KILL_LEADER);
 
-  private static final List<Kind> OF_LINKS = List.of(Kind.CUT_FIRST_LINK, Kind.CUT_SECOND_LINK);
+  private static final List<Kind> OF_LINKS =
+      List.of(
+          Kind.CUT_FIRST_LINK,
+          Kind.CUT_SECOND_LINK,
+          Kind.NARROW_FIRST_LINK,
+          Kind.NARROW_SECOND_LINK);
 
   private final Random random;
   private final int links;

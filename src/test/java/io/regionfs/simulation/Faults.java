@@ -306,7 +306,15 @@ final class Faults {
   private void inflict(Kind kind, Host host, Host peer) {
     if (network.lanes.links() > 1 && scheduler.oneIn(3)) {
       int link = scheduler.random.nextInt(network.lanes.links());
-      lasting("link " + link + " of " + host + " is cut", network.cutLink(host.name, link));
+      String which = "link " + link + " of " + host;
+      if (scheduler.oneIn(3)) {
+        boolean isInbound = scheduler.oneIn(2);
+        lasting(
+            which + " drops large frames on their way " + (isInbound ? "in" : "out"),
+            network.narrowLink(host.name, link, isInbound, Network.SMALL_MTU));
+      } else {
+        lasting(which + " is cut", network.cutLink(host.name, link));
+      }
       return;
     }
     SimulatedProcess process = host.process();

@@ -121,16 +121,17 @@ class LanesTest {
   void lateBytesOfACutLaneDoNotOverwriteALaterWrite() {
     OpenFile open = warmUp();
     for (int round = 0; round < 8; round++) { // the network loses some late bytes by itself
+      cluster.pass(Duration.ofMinutes(1)); // a link that fails more often is left out
+      cluster.eventually(() -> {
+        write(open, 0, 1);
+        assertThat(openLanes()).containsExactly(LANES, LANES);
+      });
       Runnable heal = cluster.network.cutLink(writer.name, link);
       write(open, 0, 2);
       write(open, 0, 3);
       heal.run();
       cluster.pass(Connection.FENCED_AFTER);
       assertThat(numbersIn(home, 0)).containsExactly(3);
-      cluster.eventually(() -> {
-        write(open, 0, 1);
-        assertThat(openLanes()).containsExactly(LANES, LANES);
-      });
       for (int i = 0; i < 8; i++) { // transfers go in small pieces for a while after a time-out
         cluster.pass(Duration.ofSeconds(1));
         write(open, 0, 1);

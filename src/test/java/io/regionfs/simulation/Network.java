@@ -8,6 +8,7 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.rpc.ClusterMember;
 import io.regionfs.rpc.Payload;
+import io.regionfs.rpc.Pings;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcHandler;
@@ -64,7 +65,7 @@ public final class Network {
 
     void handle(Request request, RpcResponder responder) {
       if (request.hasPing()) {
-        responder.reply(Reply.getDefaultInstance());
+        responder.reply(Pings.answer(request));
       } else if (!closed) {
         handler.handle(request, responder);
       }
@@ -92,7 +93,13 @@ public final class Network {
 
   private record Direction(String from, String to) {}
 
+  /** Of a switch that drops jumbo frames. */
+  static final int SMALL_MTU = 1500;
+
   private record Link(String host, int number) {}
+
+  /** One direction of a link, in which longer messages and packets are dropped. */
+  private record Narrows(Link link, boolean isInbound, int mostBytes) {}
 
   private record Question(String from, String to, long inode, Enum<?> kind) {}
 
@@ -105,6 +112,7 @@ public final class Network {
   final Map<InetSocketAddress, SimulatedListener> listeners = new HashMap<>();
   private final List<Direction> cuts = new ArrayList<>();
   private final List<Link> cutLinks = new ArrayList<>();
+  private final List<Narrows> narrows = new ArrayList<>();
   private final List<Direction> refusedCalls = new ArrayList<>();
   private final List<Interceptor> interceptors = new ArrayList<>();
   private final List<String> isolated = new ArrayList<>();
@@ -156,6 +164,23 @@ public final class Network {
     Link link = new Link(host, number);
     cutLinks.add(link);
     return () -> cutLinks.remove(link);
+  }
+
+  /** Has one direction of a host's link drop all that is longer. Returns what heals it. */
+  Runnable narrowLink(String host, int number, boolean isInbound, int mostBytes) {
+    Narrows one = new Narrows(new Link(host, number), isInbound, mostBytes);
+    narrows.add(one);
+    return () -> narrows.remove(one);
+  }
+
+  /** False if a narrow link drops so many bytes. */
+  boolean carries(String from, String to, int link, int bytes) {
+    return narrows.isEmpty()
+        || from.equals(to)
+        || narrows.stream()
+            .noneMatch(one ->
+                bytes > one.mostBytes
+                    && one.link.equals(new Link(one.isInbound ? to : from, link)));
   }
 
   /** All hosts have the same addresses, and differ in their ports. */
@@ -373,13 +398,17 @@ public final class Network {
   private RpcHandler route(SimulatedProcess from, Server server) {
     String to = server.process.host;
     RpcHandler route =
-        (request, responder) ->
+        (request, responder) -> {
+          int link = linkOf(server.address);
+          if (carries(from.host, to, link, request.getSerializedSize())) {
             send(
                 from,
                 server.process,
-                linkOf(server.address),
+                link,
                 lagNanos(request),
                 () -> server.handle(request, responder));
+          }
+        };
     for (int i = interceptors.size() - 1; i >= 0; i--) {
       Interceptor interceptor = interceptors.get(i);
       RpcHandler next = route;
@@ -419,7 +448,9 @@ public final class Network {
         .handle(
             request,
             attachment.to(answer -> {
-              if (!server.isGone()) {
+              int bytes = answer.getSerializedSize() + attachment.sent.length;
+              if (!server.isGone()
+                  && carries(server.process.host, caller.host, linkOf(peer), bytes)) {
                 scheduler.story.record(server.process.host, caller.host, answer);
                 triggers.onStep(kind, true, caller.host, server.process.host);
                 send(

@@ -157,25 +157,37 @@ final class SimulatedConnection implements Connection {
     for (SimulatedBatch.Piece piece : pieces) {
       onStep(piece, false);
       forth.occupy(piece.bytes().length);
-      forth.send(() -> {
-        scheduler.story.detail(
-            () -> process.host + " > " + peer.fabric.process.host + ": " + piece);
-        scheduler.story.record(piece.remote() + piece.bytes().length);
-        onStep(piece, true);
-        if (isAccepted() && !piece.carryOutAt(peer.fabric)) {
-          reset(Reason.REMOTE_ACCESS);
-          peer.drop(this);
-        }
-      });
+      forth.send(
+          bytesOf(List.of(piece), SimulatedBatch.Kind.WRITE),
+          () -> {
+            scheduler.story.detail(
+                () -> process.host + " > " + peer.fabric.process.host + ": " + piece);
+            scheduler.story.record(piece.remote() + piece.bytes().length);
+            onStep(piece, true);
+            if (isAccepted() && !piece.carryOutAt(peer.fabric)) {
+              reset(Reason.REMOTE_ACCESS);
+              peer.drop(this);
+            }
+          });
     }
     forth.send(() -> {
       if (open && isAccepted()) {
-        back.send(() -> {
-          pieces.forEach(SimulatedBatch.Piece::complete);
-          complete(done);
-        });
+        back.send(
+            bytesOf(pieces, SimulatedBatch.Kind.READ),
+            () -> {
+              pieces.forEach(SimulatedBatch.Piece::complete);
+              complete(done);
+            });
       }
     });
+  }
+
+  private static int bytesOf(List<SimulatedBatch.Piece> pieces, SimulatedBatch.Kind kind) {
+    int bytes = 0;
+    for (SimulatedBatch.Piece piece : pieces) {
+      bytes += piece.kind() == kind ? piece.bytes().length : 0;
+    }
+    return bytes;
   }
 
   private void onStep(SimulatedBatch.Piece piece, boolean arrived) {

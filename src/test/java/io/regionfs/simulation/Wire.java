@@ -8,7 +8,7 @@ import java.util.Deque;
 final class Wire {
   private static final long RESENT_AFTER = Duration.ofMillis(200).toNanos();
 
-  private record Packet(long due, Runnable arrival) {}
+  private record Packet(long due, int bytes, Runnable arrival) {}
 
   private final Scheduler scheduler;
   private final Network network;
@@ -39,9 +39,16 @@ final class Wire {
   }
 
   void send(Runnable arrival) {
+    send(0, arrival);
+  }
+
+  /**
+   * @param bytes of data in the packet, which waits at a link that is too narrow for them
+   */
+  void send(int bytes, Runnable arrival) {
     long delay = backlogNanos() + network.delayNanos(from.process.host, to.process.host);
-    packets.add(
-        new Packet(scheduler.now() + delay + (network.losesPacket() ? RESENT_AFTER : 0), arrival));
+    long due = scheduler.now() + delay + (network.losesPacket() ? RESENT_AFTER : 0);
+    packets.add(new Packet(due, bytes, arrival));
     if (!moving) {
       moving = true;
       scheduler.after(delay, this::deliver);
@@ -51,7 +58,10 @@ final class Wire {
   /** The kernel answers for a dead process. */
   boolean delivers() {
     boolean receives = to.process.isRunning() || to.process.isDead() || to.device.worksAlone();
-    return receives && network.passes(from.process.host, to.process.host, link);
+    int bytes = packets.isEmpty() ? 0 : packets.element().bytes;
+    return receives
+        && network.passes(from.process.host, to.process.host, link)
+        && network.carries(from.process.host, to.process.host, link, bytes);
   }
 
   private void deliver() {
@@ -69,7 +79,8 @@ final class Wire {
   /** As when the next packet is lost again and again. */
   void stall(long nanos) {
     if (!packets.isEmpty()) {
-      packets.addFirst(new Packet(scheduler.now() + nanos, packets.remove().arrival));
+      Packet next = packets.remove();
+      packets.addFirst(new Packet(scheduler.now() + nanos, next.bytes, next.arrival));
     }
   }
 

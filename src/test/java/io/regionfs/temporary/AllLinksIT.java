@@ -56,6 +56,24 @@ class AllLinksIT {
   }
 
   @Test
+  void runLeavesOutLinksThatDropLargeFramesInEitherDirection() throws Exception {
+    try (SshHosts hosts = new SshHosts(2)) {
+      hosts.addLinks(3);
+      String narrow = "tc qdisc replace dev %s root tbf rate 100mbit burst 1000 limit 100k";
+      hosts.on("gpu02", narrow.formatted("eth1")).succeeded();
+      hosts.on("login", narrow.formatted("gpu02-2")).succeeded();
+      String run = "regionfs run --hosts gpu01,gpu02 --memory 32M %s /mnt/r -- touch /mnt/r/f";
+
+      assertThat(hosts.on("gpu01", run.formatted("")).succeeded().err())
+          .contains("not using TCP on 10.79.1.0/24", "not using TCP on 10.79.2.0/24", "MTU")
+          .doesNotContain("more link");
+      Shell.Result named = hosts.on("gpu01", run.formatted("--network eth1"));
+      assertThat(named.exit()).isNotZero();
+      assertThat(named.err()).contains("gets small packets from gpu02 at 10.79.1.", "MTU");
+    }
+  }
+
+  @Test
   void runTakesAllLinksUnlessOneIsNamed() throws Exception {
     try (SshHosts hosts = new SshHosts(2)) {
       hosts.addLinks(4);

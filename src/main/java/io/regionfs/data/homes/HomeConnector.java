@@ -7,6 +7,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
+import io.regionfs.proto.Sender;
 import io.regionfs.rpc.AddressedClient;
 import io.regionfs.rpc.ClusterMember;
 import io.regionfs.rpc.RpcClient;
@@ -71,6 +72,9 @@ final class HomeConnector implements AutoCloseable {
   /** Of the last connection that was used. */
   @GuardedBy("lock")
   private @Nullable LaneSet lanes;
+
+  /** Null until the first attempt to connect. Changes while the lock is held. */
+  private volatile @Nullable LinkHealth health;
 
   /** When an attempt to connect has last failed, by {@link Environment#nanos}; null: none has. */
   private volatile @Nullable Long failedAt;
@@ -174,18 +178,28 @@ final class HomeConnector implements AutoCloseable {
     }
     int hosts = spares.isEmpty() ? 0 : metadata.recentNodes().size();
     RpcTransport.Route route = transport.routeTo(node.rpc(), options.attempt());
-    Connection connection =
-        fabric instanceof LanedFabric laned
-            ? laned.connect(
-                route.link(), route.beside(node.data()).get(route.link()), options.attempt())
-            : fabric.connect(node.data(), options.attempt());
+    LinkHealth links = healthOf(node, route);
+    int firstLink = links.firstLink(route.link());
+    Connection connection;
+    try {
+      connection =
+          fabric instanceof LanedFabric laned
+              ? laned.connect(
+                  firstLink, route.beside(node.data()).get(firstLink), options.attempt())
+              : fabric.connect(node.data(), options.attempt());
+    } catch (TransferException e) {
+      if (firstLink != route.link()) {
+        links.suspect(firstLink);
+      }
+      throw e;
+    }
     boolean proven = false;
     try {
       RpcClient ticketed = introduce(connection, calls);
       HomeConnection made =
           new HomeConnection(
               environment,
-              withLanes(node, route, connection, ticketed),
+              withLanes(route.beside(node.data()), firstLink, connection, ticketed),
               ticketed,
               polls != null ? polls : ticketed,
               ticketed.equals(calls)
@@ -204,6 +218,44 @@ final class HomeConnector implements AutoCloseable {
   }
 
   @GuardedBy("lock")
+  private LinkHealth healthOf(ClusterNode node, RpcTransport.Route route) {
+    List<InetSocketAddress> addresses = route.beside(node.rpc());
+    LinkHealth known = health;
+    if (known == null || !known.addresses.equals(addresses)) {
+      closeHealth();
+      known = new LinkHealth(environment, transport, node.name(), addresses);
+      health = known;
+    }
+    return known;
+  }
+
+  private void closeHealth() {
+    LinkHealth known = health;
+    if (known != null) {
+      known.close();
+    }
+  }
+
+  /**
+   * A transfer or a call has got no answer. A single link cannot be left out, but its fault is
+   * worth a report, if there is locked memory for the test.
+   */
+  void onNoAnswer() {
+    LinkHealth known = health;
+    if (known != null
+        && known.addresses.size() == 1
+        && fabric.lockedMemory().allowsSpareConnections()) {
+      known.suspect(0);
+    }
+  }
+
+  /** As {@link LinkHealth#faults}. */
+  List<String> linkFaults() {
+    LinkHealth known = health;
+    return known == null ? List.of() : known.faults();
+  }
+
+  @GuardedBy("lock")
   private void closeFurtherClients() {
     spares.forEach(RpcClient::close);
     if (polls != null) {
@@ -213,21 +265,17 @@ final class HomeConnector implements AutoCloseable {
 
   @GuardedBy("lock")
   private Connection withLanes(
-      ClusterNode node, RpcTransport.Route route, Connection first, RpcClient calls)
+      List<InetSocketAddress> addresses, int link, Connection first, RpcClient calls)
       throws TransferException, InterruptedException {
     if (!(fabric instanceof LanedFabric laned)) {
       return first;
     }
-    HomeLanes peer =
-        new HomeLanes(
-            route.beside(node.data()), calls, Objects.requireNonNull(transport.member()).process());
+    Sender self = Objects.requireNonNull(transport.member()).process();
+    HomeLanes peer = new HomeLanes(addresses, calls, self, Objects.requireNonNull(health));
     List<Long> earlier = lanes == null ? List.of() : lanes.tickets();
     lanes =
         new LaneSet(
-            environment,
-            laned,
-            peer,
-            peer.replace(earlier, first, route.link(), options.attempt()));
+            environment, laned, peer, peer.replace(earlier, first, link, options.attempt()));
     return new LanedConnection(lanes);
   }
 
@@ -276,6 +324,7 @@ final class HomeConnector implements AutoCloseable {
     lock.lock();
     try {
       closed = true;
+      closeHealth();
       closeFurtherClients();
       HomeConnection link = current;
       if (link != null) {

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param calls carry the ticket of the first lane
  */
-record HomeLanes(List<InetSocketAddress> addresses, RpcClient calls, Sender self)
+record HomeLanes(List<InetSocketAddress> addresses, RpcClient calls, Sender self, LinkHealth health)
     implements LanePeer {
   /** Admits the first lane, and returns when the home has closed the lanes with these tickets. */
   LaneSet.First replace(List<Long> earlier, Connection first, int link, Duration deadline)
@@ -34,6 +34,25 @@ record HomeLanes(List<InetSocketAddress> addresses, RpcClient calls, Sender self
     }
     Reply reply = call(first, LaneCall.newBuilder().addAllFence(earlier), deadline);
     return new LaneSet.First(first, link, answer(reply).getOwnKeys());
+  }
+
+  @Override
+  public boolean isUsable(int link) {
+    return health.isUsable(link);
+  }
+
+  @Override
+  public boolean confirm(int link) throws InterruptedException {
+    return health.confirm(link);
+  }
+
+  @Override
+  public void onFailure(int link, boolean hasTransferTimedOut) {
+    if (hasTransferTimedOut) {
+      health.onTimeout(link);
+    } else {
+      health.suspect(link);
+    }
   }
 
   @Override

@@ -5,6 +5,7 @@ import io.regionfs.data.AttemptGuard;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.AbsentHostException;
+import io.regionfs.model.Counts;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.NodeId;
@@ -16,7 +17,9 @@ import io.regionfs.verbs.Atomics;
 import io.regionfs.verbs.Connection;
 import io.regionfs.verbs.Fabric;
 import io.regionfs.verbs.TransferException;
+import io.regionfs.verbs.TransferException.Reason;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -45,6 +48,7 @@ public final class Homes implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Homes.class);
   private static final Backoff BACKOFF = Backoff.ofMillis(10, 500);
   private static final int BUSY_PAUSE_MILLIS = 8;
+  private static final int MOST_NAMED_LINKS = 2;
   private static final Duration WORTH_A_WARNING = Duration.ofSeconds(5);
 
   private final Environment environment;
@@ -132,6 +136,18 @@ public final class Homes implements AutoCloseable {
     return traffic;
   }
 
+  /** Names the links to homes that fail, for display; empty: none does. */
+  public String linkTrouble() {
+    List<String> faults =
+        peers.values().stream().flatMap(peer -> peer.linkFaults().stream()).sorted().toList();
+    if (faults.size() <= MOST_NAMED_LINKS) {
+      return String.join("; ", faults);
+    }
+    return String.join("; ", faults.subList(0, MOST_NAMED_LINKS))
+        + "; "
+        + Counts.of(faults.size() - MOST_NAMED_LINKS, "more link fails", "more links fail");
+  }
+
   public <T> T untilDone(NodeId home, Attempt<T> attempt) {
     return untilDone(home, options.giveUpAfter(), attempt);
   }
@@ -159,6 +175,9 @@ public final class Homes implements AutoCloseable {
           if (link != null && !wasNeverSent(e)) {
             link.abandon();
             unanswered = closedNow(link);
+            if (!(e instanceof TransferException broken) || broken.reason() == Reason.TIMED_OUT) {
+              peer(home).onNoAnswer();
+            }
           }
         } catch (FsException e) {
           if (e.errno() != Errno.EAGAIN) {

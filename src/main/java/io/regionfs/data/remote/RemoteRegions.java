@@ -438,6 +438,11 @@ public final class RemoteRegions implements Regions {
         });
   }
 
+  /** As {@link Homes#linkTrouble}. */
+  public String linkTrouble() {
+    return homes.linkTrouble();
+  }
+
   /** What this object has transferred. */
   public RemoteTraffic traffic() {
     return homes.traffic();

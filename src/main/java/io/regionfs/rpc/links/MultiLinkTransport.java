@@ -146,6 +146,11 @@ public final class MultiLinkTransport implements RpcTransport {
   }
 
   @Override
+  public RpcClient clientOver(int link, InetSocketAddress address) {
+    return over(link).client(address);
+  }
+
+  @Override
   public void joinedAs(ClusterMember self) {
     transports.forEach(one -> one.joinedAs(self));
   }

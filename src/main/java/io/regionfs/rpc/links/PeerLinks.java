@@ -4,8 +4,7 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
 import io.regionfs.model.SocketName;
-import io.regionfs.proto.Ping;
-import io.regionfs.proto.Request;
+import io.regionfs.rpc.Pings;
 import io.regionfs.rpc.RpcClient;
 import io.regionfs.rpc.RpcException;
 import io.regionfs.rpc.RpcTransport;
@@ -23,13 +22,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Knows which link to a peer works. A check pings the peer in the background. The link changes only
- * if the peer answers over another one and still not over this one. Thread-safe.
+ * Knows which link to a peer works. A check pings the peer in the background, with full frames. The
+ * link changes only if the peer answers over another one and still not over this one. Thread-safe.
  */
 final class PeerLinks implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(PeerLinks.class);
-  private static final Request PING =
-      Request.newBuilder().setPing(Ping.getDefaultInstance()).build();
 
   /** A link is suspect after so long without an answer. */
   static final Duration SILENCE = Duration.ofMillis(400);
@@ -121,7 +118,7 @@ final class PeerLinks implements AutoCloseable {
   private boolean answers(int over, Duration within, boolean readOnlyHost)
       throws InterruptedException {
     try {
-      return pinger(over, readOnlyHost).call(PING, within).getErrno() == 0;
+      return pinger(over, readOnlyHost).call(Pings.FULL, within).getErrno() == 0;
     } catch (RpcException e) {
       LOG.debug("No answer from {}: {}", address(over), e.getMessage());
       return false;

@@ -2,6 +2,7 @@ package io.regionfs.temporary.agent;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.client.Addresses;
+import io.regionfs.rpc.Pings;
 import io.regionfs.threads.DaemonThreads;
 import io.regionfs.verbs.disni.FabricSelection;
 import java.io.IOException;
@@ -9,6 +10,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.net.SocketTimeoutException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -16,12 +18,16 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Answers other agents at one address of a host, and tries theirs on the same link. {@link
- * PortProbe} opens and closes it under its lock.
+ * Answers other agents at one address of a host, and tries theirs on the same link. An answer is
+ * the token, and then enough zeros to fill a frame. Each host both gives and gets answers, so both
+ * directions of its link are tested. {@link PortProbe} opens and closes it under its lock.
  */
 final class LinkProbe {
   private static final int BACKLOG = 256;
   private static final int TIMEOUT_MILLIS = 5000;
+
+  /** Holds a whole answer, so a link that drops it does not block the next one. */
+  private static final int SEND_BUFFER_BYTES = 64 << 10;
 
   private final InetAddress address;
   private final String token;
@@ -57,7 +63,10 @@ final class LinkProbe {
   private void answer(ServerSocket socket) {
     while (true) {
       try (Socket peer = socket.accept()) {
+        peer.setTcpNoDelay(true);
+        peer.setSendBufferSize(SEND_BUFFER_BYTES);
         peer.getOutputStream().write(token.getBytes(StandardCharsets.UTF_8));
+        peer.getOutputStream().write(new byte[Pings.FULL_FRAME_BYTES]);
       } catch (IOException e) {
         if (socket.isClosed()) { // other failures are reported by the peer
           return;
@@ -85,6 +94,7 @@ final class LinkProbe {
       if (!Arrays.equals(expected, socket.getInputStream().readNBytes(expected.length))) {
         throw new IOException("another program answers");
       }
+      requireFullFrames(socket, peer);
     } catch (IOException e) {
       throw new CommandException(
           "cannot reach %s at %s (%s): open the ports from %d on in the firewall, or choose another --network"
@@ -93,6 +103,17 @@ final class LinkProbe {
                   ClusterPlan.socket(peer.ip(), peer.port()),
                   e.getMessage(),
                   Addresses.DEFAULT_PORT),
+          e);
+    }
+  }
+
+  private static void requireFullFrames(Socket socket, AgentCall.Peer peer) throws IOException {
+    try {
+      var _ = socket.getInputStream().readNBytes(Pings.FULL_FRAME_BYTES); // 0.10.0 sends none
+    } catch (SocketTimeoutException e) {
+      throw new CommandException(
+          "gets small packets from %s at %s, but no large ones: give the hosts and switches the same MTU, or choose another --network"
+              .formatted(peer.host(), peer.ip()),
           e);
     }
   }

@@ -13,6 +13,15 @@ public interface LanePeer {
   /** Where it accepts lanes, by link. */
   List<InetSocketAddress> addresses();
 
+  /** False while the link is known or suspected to fail. Makes no call. */
+  boolean isUsable(int link);
+
+  /** Whether the link carries full frames in both directions. */
+  boolean confirm(int link) throws InterruptedException;
+
+  /** A lane over the link has failed, or could not be opened. Makes no call. */
+  void onFailure(int link, boolean hasTransferTimedOut);
+
   /** The answer to a new lane. */
   enum Admission {
     ADMITTED,

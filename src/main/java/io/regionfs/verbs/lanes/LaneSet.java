@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.threads.Environment;
 import io.regionfs.verbs.Connection;
 import io.regionfs.verbs.TransferException;
+import io.regionfs.verbs.TransferException.Reason;
 import io.regionfs.verbs.lanes.LaneOptions.Slicing;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -16,9 +17,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The lanes to one peer. The first one is there from the beginning. The others are opened in the
- * background when transfers could use them, so no transfer waits for a dead link. Unless the user
- * has fixed their number, they are closed when the load has not needed them for a while.
- * Thread-safe.
+ * background when transfers could use them, so no transfer waits for a dead link. The peer says
+ * which links work, because a failure ends the whole set. Unless the user has fixed their number,
+ * they are closed when the load has not needed them for a while. Thread-safe.
  */
 public final class LaneSet {
   private static final Duration OPENING = Duration.ofSeconds(2);
@@ -64,6 +65,10 @@ public final class LaneSet {
 
   @GuardedBy("this")
   private boolean closed;
+
+  /** Transfers that fail together count once. */
+  @GuardedBy("this")
+  private boolean hasFailed;
 
   /**
    * The connection whose ticket the calls carry.
@@ -155,7 +160,10 @@ public final class LaneSet {
     for (int place = from; place < end && !closed; place++) {
       Lane lane = lanes[place];
       boolean isFree = lane == null || (!lane.connection.isOpen() && lane.load == 0);
-      if (isFree && environment.nanos() - retryAt[links[place % links.length]] >= 0) {
+      int link = links[place % links.length];
+      if (isFree
+          && environment.nanos() - retryAt[link] >= 0
+          && (link == first.link || peer.isUsable(link))) {
         return place;
       }
     }
@@ -208,14 +216,16 @@ public final class LaneSet {
     Connection made = null;
     boolean kept = false;
     try {
+      if (link != first.link && !peer.confirm(link)) {
+        onUnreachable(link, "it has failed the test with full frames");
+        return;
+      }
       made = fabric.connect(link, address, OPENING);
       made.leaveFenceToOwner();
       kept = tryJoin(place, link, made);
     } catch (TransferException e) {
-      onUnreachable(link);
-      if (first.connection.isOpen()) {
-        fabric.traffic().onUnreachable(address, String.valueOf(e.getMessage()));
-      }
+      onUnreachable(link, String.valueOf(e.getMessage()));
+      peer.onFailure(link, false);
     } finally {
       if (!kept) {
         returnBudget();
@@ -246,8 +256,21 @@ public final class LaneSet {
     }
   }
 
-  private synchronized void onUnreachable(int link) {
+  private synchronized void onUnreachable(int link, String why) {
     retryAt[link] = environment.nanos() + BETWEEN_ATTEMPTS.toNanos();
+    if (first.connection.isOpen()) {
+      fabric.traffic().onUnreachable(peer.addresses().get(link), why);
+    }
+  }
+
+  /** To be called before {@link #close}, whose own failures say nothing about a link. */
+  synchronized void onFailure(Lane lane, TransferException failure) {
+    boolean timedOut = failure.reason() == Reason.TIMED_OUT;
+    boolean brokeAlone = failure.reason() == Reason.DISCONNECTED && lane.link != first.link;
+    if (!closed && !hasFailed && (timedOut || brokeAlone)) {
+      hasFailed = true;
+      peer.onFailure(lane.link, timedOut);
+    }
   }
 
   private void returnBudget() {

@@ -143,7 +143,13 @@ public final class LanedConnection implements Connection {
     for (; batch.started < batch.used; batch.started++) {
       Lane lane = batch.lanes.get(batch.started);
       boolean isPrompt = isWhole && !lane.needsAliases();
-      lane.connection.start(batch.on(lane), isPrompt ? deadline : timeLeft(batch));
+      Duration left = isPrompt ? deadline : timeLeft(batch);
+      try {
+        lane.connection.start(batch.on(lane), left);
+      } catch (TransferException e) {
+        lanes.onFailure(lane, e);
+        throw e;
+      }
       batch.hasBegun = true;
     }
   }
@@ -195,10 +201,15 @@ public final class LanedConnection implements Connection {
     batch.stepStartNanos = now;
   }
 
-  private static void awaitStep(LanedBatch batch) throws TransferException, InterruptedException {
+  private void awaitStep(LanedBatch batch) throws TransferException, InterruptedException {
     while (batch.awaited < batch.started) {
       Lane lane = batch.lanes.get(batch.awaited++);
-      lane.connection.await(batch.on(lane));
+      try {
+        lane.connection.await(batch.on(lane));
+      } catch (TransferException e) {
+        lanes.onFailure(lane, e);
+        throw e;
+      }
     }
   }
 
@@ -242,6 +253,7 @@ public final class LanedConnection implements Connection {
       }
       first.connection.executeUninterruptibly(device, deadline);
     } catch (TransferException e) {
+      lanes.onFailure(first, e);
       close();
       throw e;
     } catch (InterruptedException e) {

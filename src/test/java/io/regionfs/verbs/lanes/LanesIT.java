@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.testing.cluster.ClusterFixture;
 import io.regionfs.testing.cluster.JsonFields;
 import io.regionfs.threads.DaemonThreads;
+import java.io.IOException;
 import java.io.InputStream;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -63,6 +64,55 @@ class LanesIT {
       }
       assertThat(cluster.regionfs("status", cluster.mnt(2), "--verbose").succeeded().out())
           .contains("lanes:", " to 10.78.1.1:7471");
+    }
+  }
+
+  @Test
+  void aLinkThatBeginsToDropLargeFramesIsLeftOutAndReportedUntilItHeals() throws Exception {
+    try (ClusterFixture cluster = ClusterFixture.withLinks(2, 2)) {
+      for (String fault : List.of("2 out", "2 in", "1 out", "1 in")) {
+        String[] words = fault.split(" ", -1);
+        await(
+            "both links are used",
+            () -> {
+              exchangeFiles(cluster);
+              return lanes(cluster, "open").stream().filter(open -> open > 0).count() == 2;
+            });
+        cluster.cluster("narrow", 1, words[0], words[1]).succeeded();
+
+        exchangeFiles(cluster);
+        await(
+            "the link is reported",
+            () -> {
+              exchangeFiles(cluster);
+              return trouble(cluster).contains("drops large ones");
+            });
+        int link = Integer.parseInt(words[0]) - 1;
+        long bytes = lanes(cluster, "bytes").get(link);
+        exchangeFiles(cluster);
+        assertThat(lanes(cluster, "bytes").get(link)).as(fault).isEqualTo(bytes);
+
+        cluster.cluster("heal", 1).succeeded();
+        await("the report ends", () -> !trouble(cluster).contains("the link"));
+      }
+    }
+  }
+
+  private static String trouble(ClusterFixture cluster) {
+    return String.valueOf(cluster.status(2).get("trouble"));
+  }
+
+  /** Host 2 reads and overwrites files of host 1. */
+  private static void exchangeFiles(ClusterFixture cluster) throws IOException {
+    for (int i = 0; i < BLOCKS; i++) {
+      Path atHome = Files.write(cluster.mnt(1).resolve("file"), block(i));
+      Path remote = cluster.mnt(2).resolve("file");
+      assertThat(Arrays.mismatch(Files.readAllBytes(remote), block(i))).isEqualTo(-1);
+      try (RandomAccessFile out = new RandomAccessFile(remote.toFile(), "rw")) {
+        out.write(block(i + 1)); // in one call, which several lanes share
+      }
+      assertThat(Arrays.mismatch(Files.readAllBytes(atHome), block(i + 1))).isEqualTo(-1);
+      Files.delete(atHome);
     }
   }
 
