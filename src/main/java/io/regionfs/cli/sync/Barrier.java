@@ -48,11 +48,10 @@ final class Barrier {
     long word = file.load();
     while (Long.compareUnsigned(word, end) < 0 && !isBroken(word)) {
       long broken = (generation(word) + 1) << GENERATION_SHIFT | round(word) << MARK_SHIFT;
-      long found = file.compareAndSwap(word, broken);
-      if (found == word) {
+      if (file.tryRelaxedSwap(word, broken)) {
         return true;
       }
-      word = found;
+      word = file.load();
     }
     return false;
   }

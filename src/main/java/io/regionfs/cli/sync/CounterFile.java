@@ -30,10 +30,12 @@ final class CounterFile implements AutoCloseable {
   private static final int ADD = 3;
   private static final int COMPARE_AND_SWAP = 4;
   private static final int WAIT_AT_LEAST = 6;
+  private static final int RELAXED = 1;
   private static final int CHANGED = 1;
 
-  // The offsets in struct regionfs_call. The flags and the word's offset stay 0.
+  // The offsets in struct regionfs_call. The word's offset stays 0.
   private static final int OPERATION = 0;
+  private static final int FLAGS = 4;
   private static final int VALUE = 16;
   private static final int OPERAND = VALUE + Long.BYTES;
   private static final int DEADLINE = OPERAND + Long.BYTES;
@@ -111,9 +113,9 @@ final class CounterFile implements AutoCloseable {
     return call(ADD, amount, 0, 0).old();
   }
 
-  /** Returns the old value. */
-  long compareAndSwap(long expected, long value) {
-    return call(COMPARE_AND_SWAP, value, expected, 0).old();
+  /** Returns whether it has swapped. It is no release, so lost stores do not fail it. */
+  boolean tryRelaxedSwap(long expected, long value) {
+    return call(COMPARE_AND_SWAP, RELAXED, value, expected, 0).old() == expected;
   }
 
   /** Returns the word, or nothing after the deadline. The comparison is unsigned. */
@@ -123,9 +125,13 @@ final class CounterFile implements AutoCloseable {
   }
 
   private Answer call(int operation, long value, long operand, long deadline) {
+    return call(operation, 0, value, operand, deadline);
+  }
+
+  private Answer call(int operation, int flags, long value, long operand, long deadline) {
     ByteBuffer call = ByteBuffer.allocateDirect(CALL_BYTES).order(ByteOrder.nativeOrder());
     call.putInt(OPERATION, operation).putLong(VALUE, value).putLong(OPERAND, operand);
-    call.putLong(DEADLINE, deadline);
+    call.putInt(FLAGS, flags).putLong(DEADLINE, deadline);
     while (LibC.INSTANCE.ioctl(fd, REGIONFS_CALL, Memory.addressOf(call)) < 0) {
       SystemCallException failure = FilesAt.failure();
       if (is(failure, Errno.ETIMEDOUT) && operation == WAIT_AT_LEAST) {
