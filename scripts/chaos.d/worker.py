@@ -322,8 +322,17 @@ def mapped():
             os._exit(0)
         status = os.waitpid(child, 0)[1]
         if status != 0:
+            accept_lost_stores()
             end("unknown", f"SIGNAL{status}")
         yield
+
+
+def accept_lost_stores() -> None:
+    """A program may have died between a failed write-back and its msync. Nobody can read the file until a sync."""
+    file = File(os.O_RDWR)
+    with contextlib.suppress(OSError):
+        os.fsync(file.open())
+    file.close()
 
 
 def unheld():
@@ -336,6 +345,7 @@ def unheld():
             os._exit(0)
         status = os.waitpid(child, 0)[1]
         if status != 0:  # only a store can have ended it
+            accept_lost_stores()
             end("unknown", f"SIGNAL{status}")
         yield
 
@@ -520,7 +530,7 @@ def keep_entry(cache, _):
 
 
 def refused() -> Iterator[None]:
-    """Fills mapped files beyond a quota, and never asks for errors. A file of any host is whole or has a mark."""
+    """Fills mapped files beyond a quota, and never asks for errors. A file of any host is whole, or has a mark and cannot be read."""
     while True:
         if random.random() < 0.5:
             begin("store")
@@ -566,11 +576,15 @@ def store_array(path: str) -> int:
 def copy_array(path: str, name: str) -> str:
     with open(os.path.join(path, name), "rb") as file:
         try:
-            os.getxattr(file.fileno(), "user.regionfs.lost_stores")
-            return "marked"
+            mark = os.getxattr(file.fileno(), "user.regionfs.lost_stores")
         except OSError as error:
             if error.errno != errno.ENODATA:
                 raise
+        else:
+            with contextlib.suppress(OSError):
+                if not mark.startswith(b"HOST_LOST") and os.pread(file.fileno(), 1, 0):
+                    return "wrong"
+            return "marked"
         return "whole" if file.read() in [b"s" * pages * PAGE for pages in ARRAY_PAGES] else "wrong"
 
 

@@ -8,8 +8,9 @@
  * A word is named by a descriptor and an offset, which is a multiple of 8 within the file: set the file's size first.
  * The calls are atomic across hosts, also with those of Python, the shell and Java. Never store into a word through a mapping.
  * Each call is an acquire for this host's mappings of the file, and each change is also a release. So whoever sees a change of a
- * word also sees what its author has stored into that file before. If such stores are lost, for example in a full cluster, the next
- * change fails with their error and is not made. As after a failed fsync(), store the data again before you repeat the change.
+ * word also sees what its author has stored into that file before. If such stores are lost, for example in a full cluster, reads
+ * of the file fail, and changes fail with the stores' error and are not made. To repair the file, call msync(), which fails once, store
+ * the data again, and repeat the change. Each other writing process's next change then still fails once, and it has to store again too.
  *
  * The functions return -1 and set errno if they fail. They are thread-safe, and go on after a signal's handler has returned.
  * To end a wait at a signal, use the ioctl itself. Each pointer to a result may be NULL.
@@ -234,9 +235,11 @@ static inline int regionfs_fail_(int error) {
 static inline int regionfs_break_before_(int fd, uint64_t offset, int parties, uint64_t end, uint64_t *word) {
   if (regionfs_load(fd, offset, word) < 0) return -1;
   while (*word < end && !regionfs_is_broken_(*word)) {
-    uint64_t expected = *word;
-    if (regionfs_compare_and_swap(fd, offset, expected, regionfs_broken_(expected, parties), word) < 0) return -1;
-    if (*word == expected) return 1;
+    struct regionfs_call call = regionfs_call_(REGIONFS_COMPARE_AND_SWAP, offset, regionfs_broken_(*word, parties), *word, 0);
+    call.flags = REGIONFS_RELAXED; /* so that a party whose stores were lost can still end the others' waits */
+    if (regionfs_perform(fd, &call) < 0) return -1;
+    if (call.old == *word) return 1;
+    if (regionfs_load(fd, offset, word) < 0) return -1;
   }
   return 0;
 }

@@ -14,6 +14,10 @@ processes open the file and construct their own.
 Each call is an acquire for this host's mappings of the file, and each change is also a release. So whoever sees a change of a
 word also sees what its author has stored into that file before. Flush a buffered file object yourself.
 
+If such stores are lost, for example in a full cluster, reads of the file fail, and changes fail and are not made. To repair the
+file, flush the mapping, which fails once, store the data again, and repeat the change. Each other writing process's next change
+then still fails once, and it has to store again too. A barrier can always be aborted.
+
 Timeouts are in seconds, and None waits forever. A wait releases the GIL, and lets signal handlers run.
 Failures are OSErrors. The header regionfs.h defines the calls, and the layout of a barrier.
 """
@@ -38,7 +42,7 @@ from typing import NoReturn, Protocol
 __all__ = ["Barrier", "BrokenBarrierError", "Event", "Queue", "Word"]
 
 _LOAD, _SWAP, _ADD, _COMPARE_AND_SWAP, _WAIT_CHANGE, _WAIT_AT_LEAST, _ADD_AND_WAIT = range(1, 8)
-_ROUND_UP = 2
+_RELAXED, _ROUND_UP = 1, 2
 _CHANGED = 1
 _FOREVER = 2**63 - 1
 _WORD_BYTES = 8
@@ -259,9 +263,10 @@ class Barrier:
         word = self._word.load()
         while word < end and not self._is_broken(word):
             broken = self._broken(word)
-            expected, word = word, self._word.compare_and_swap(word, broken)
-            if word == expected:
+            # No release, so that a party whose stores were lost can still end the others' waits.
+            if self._word._perform(_COMPARE_AND_SWAP, broken, word, flags=_RELAXED).old == word:
                 return broken
+            word = self._word.load()
         return word
 
     def _generation(self, word: int) -> int:

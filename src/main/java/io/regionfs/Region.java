@@ -265,6 +265,7 @@ public final class Region implements AutoCloseable {
   MemoryBatch take() throws IOException {
     RemoteMemory open = memory();
     try {
+      requireWhole();
       return open.take();
     } catch (FsException e) {
       throw RegionException.of(e);
@@ -383,6 +384,11 @@ public final class Region implements AutoCloseable {
 
   long addressIn(RegionBuffer buffer, int position, int length, boolean changes) {
     return buffer.address(file.fabric(), position, length, changes);
+  }
+
+  /** Throws an {@link FsException} while the file is marked because it has lost stores. */
+  void requireWhole() {
+    file.requireWhole().run();
   }
 
   void requireReadable() {

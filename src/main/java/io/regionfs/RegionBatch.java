@@ -93,6 +93,7 @@ public final class RegionBatch {
     RemoteMemory memory = region.memory();
     int done = 0;
     try {
+      region.requireWhole();
       while (done < size) {
         MemoryBatch batch = memory.take();
         try {

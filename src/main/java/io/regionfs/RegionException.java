@@ -13,7 +13,7 @@ public final class RegionException extends IOException {
     OUT_OF_BOUNDS,
     /** The home of the region has no memory left, or a quota is used up. */
     NO_SPACE,
-    /** The home of the region, or the region itself, is gone. */
+    /** The home of the region, or the region itself, is gone; or the file has lost stores. */
     LOST,
     /**
      * The connection broke, or the thread was interrupted, during an atomic operation. Nobody can

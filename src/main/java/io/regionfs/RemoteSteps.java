@@ -70,6 +70,7 @@ final class RemoteSteps implements Steps {
   @Override
   public void run() throws IOException {
     var _ = region.memory(); // fails if the region is closed
+    region.requireWhole();
     memory.executeOverOneConnection(batch);
     connection = batch.connection();
   }

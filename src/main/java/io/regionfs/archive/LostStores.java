@@ -15,8 +15,8 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the files of a mount that lack stores into their mappings, of which no program was told.
- * Such a file can be read, so no copy would fail by itself. Other filesystems have none.
+ * Finds the files of a mount that are marked because they have lost stores into their mappings.
+ * Some can be read, and the others fail without saying why. Other filesystems have none.
  */
 public final class LostStores {
   /** Why a file is marked. */
@@ -37,6 +37,7 @@ public final class LostStores {
   }
 
   private static final String MARK = "user.regionfs.lost_stores";
+  private static final String UNREPORTED = "user.regionfs.unreported_losses";
   private static final String WRITE_BACK = "user.regionfs.write_back";
   private static final int MOST_NAMED = 10;
 
@@ -73,9 +74,34 @@ public final class LostStores {
     return withHost ? Loss.WITH_HOST : Loss.REFUSED;
   }
 
+  /** Null if the name is gone, is no regular file, or has no mark. */
+  public static @Nullable Loss of(int root, String name) {
+    try (DeepPath at = DeepPath.of(root, name)) {
+      boolean isFile = FilesAt.stat(at.directory(), at.path()).isFile();
+      return isFile ? parse(FilesAt.xattr(at.directory(), at.path(), MARK)) : null;
+    } catch (SystemCallException e) {
+      return null; // it is gone, or a copy fails at it too
+    }
+  }
+
   /**
-   * The marked files below a directory, sorted. Those that cannot be read are not among them: the
-   * rules for a lost host apply there.
+   * A line for the user about the losses in the whole cluster of which no program was told, also in
+   * files that are gone. Empty if there are none.
+   */
+  public static String unreported(int directory) throws SystemCallException {
+    byte[] inodes = FilesAt.xattr(directory, ".", UNREPORTED);
+    if (inodes == null) {
+      return "";
+    }
+    return ("stores into a mapping were lost, as when the memory or a quota is full, and no program"
+            + " was told before the file was removed or emptied (inode %s), so results may be"
+            + " wrong: make room, and run the job again")
+        .formatted(some(List.of(new String(inodes, StandardCharsets.UTF_8).split(" "))));
+  }
+
+  /**
+   * The marked files below a directory, sorted. A file that is marked for a lost host, and cannot
+   * be read, is not among them: the rules for a lost host apply there.
    */
   public static Map<String, Loss> below(int root, Exclusions excluded) throws SystemCallException {
     Map<String, Loss> marked = new LinkedHashMap<>();
@@ -92,17 +118,15 @@ public final class LostStores {
   }
 
   private static @Nullable Loss ofReadable(int root, String name) {
-    try (DeepPath at = DeepPath.of(root, name)) {
-      boolean isFile = FilesAt.stat(at.directory(), at.path()).isFile();
-      Loss loss = isFile ? parse(FilesAt.xattr(at.directory(), at.path(), MARK)) : null;
-      if (loss != null) {
-        try (SavedFile file = SavedFile.open(root, name)) {
-          var _ = file.read(0, 1);
-        }
-      }
+    Loss loss = of(root, name);
+    if (loss != Loss.WITH_HOST) {
+      return loss;
+    }
+    try (SavedFile file = SavedFile.open(root, name)) {
+      var _ = file.read(0, 1);
       return loss;
     } catch (SystemCallException e) {
-      return null; // it is gone, or a copy fails at it too
+      return null;
     }
   }
 

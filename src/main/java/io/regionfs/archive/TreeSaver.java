@@ -205,7 +205,9 @@ public final class TreeSaver implements AutoCloseable {
     try {
       start = reading.get();
     } catch (ExecutionException e) {
-      progress.problem(name, "it is missing: " + reason(name, e));
+      boolean isRefused = !name.isEmpty() && LostStores.of(root, name) == LostStores.Loss.REFUSED;
+      progress.problem(
+          name, "it is missing: " + (isRefused ? LostStores.Loss.REFUSED.reason : reason(name, e)));
       return;
     }
     try (SavedFile file = start.file) {

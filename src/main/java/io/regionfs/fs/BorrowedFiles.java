@@ -28,7 +28,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A lease shows that no other host writes the file, so files under a lease cost nothing. For the
  * others, this class keeps asking for the lease, and passes on the word size that comes with the
- * answers. Thread-safe, without locks.
+ * answers. It also looks for a mark of lost stores that this node may have missed. Thread-safe,
+ * without locks.
  */
 final class BorrowedFiles implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(BorrowedFiles.class);
@@ -130,6 +131,7 @@ final class BorrowedFiles implements AutoCloseable {
     if (!inodes.isOpen(id)) {
       return null;
     }
+    inodes.catchUpOnLosses(id);
     if (metadata.leasedNanos(id) > 0) {
       Attributes leased = metadata.leasedAttributes(id);
       if (leased != null) {

@@ -228,8 +228,14 @@ final class FileLocks {
   }
 
   private FsException lost() {
-    return new FsException(
-        Errno.EIO, "a lock of inode " + inode + " was lost when this node's lease ran out");
+    return new LostException(inode);
+  }
+
+  /** Others may have got a lock that this node had. */
+  static final class LostException extends FsException {
+    private LostException(InodeId inode) {
+      super(Errno.EIO, "a lock of inode " + inode + " was lost when this node's lease ran out");
+    }
   }
 
   /**

@@ -295,6 +295,9 @@ public interface FileSystem {
       forget(inode);
     }
 
+    /** The kernel's pages may have zeros in place of lost stores. May wait for a moment. */
+    default void onStoresLost(InodeId inode) {}
+
     void forgetAll();
 
     /**

@@ -3,6 +3,7 @@ package io.regionfs.fs;
 import io.regionfs.data.Region;
 import io.regionfs.data.WordCall;
 import io.regionfs.data.words.WordWaits;
+import io.regionfs.fs.inodes.FileLosses;
 import io.regionfs.fs.inodes.OpenInode;
 import io.regionfs.fs.pages.InodePages;
 import io.regionfs.meta.Metadata;
@@ -29,15 +30,20 @@ public final class FileWords {
   private final FileLocks locks;
   private final UnaryOperator<FsException> explained;
 
-  /** The failed write-back that precedes this open, or that has failed a release. */
-  private final AtomicReference<@Nullable FsException> knownFailure;
+  /** Null unless the file is open for writing. */
+  private final FileLosses.@Nullable Writer lossReports;
 
-  FileWords(Host host, OpenInode inode, FileLocks locks, UnaryOperator<FsException> explained) {
+  FileWords(
+      Host host,
+      OpenInode inode,
+      FileLocks locks,
+      FileLosses.@Nullable Writer lossReports,
+      UnaryOperator<FsException> explained) {
     this.host = host;
     this.inode = inode;
     this.locks = locks;
+    this.lossReports = lossReports;
     this.explained = explained;
-    this.knownFailure = new AtomicReference<>(inode.pages().lastFailure());
   }
 
   /** As {@link Region#useWord}. */
@@ -114,13 +120,17 @@ public final class FileWords {
   /**
    * Brings this host's stores into mappings to the home, as an unlock does.
    *
-   * @throws FsException once for each write-back that has failed, also before this call
+   * @throws FsException if stores were lost: see {@link FileLosses.Writer#requireReleasable}
    */
-  public void release() {
+  public void release(int thread) {
     host.pages.release(inode.id());
-    FsException last = inode.pages().lastFailure();
-    if (last != null && !last.equals(knownFailure.getAndSet(last))) {
-      throw last;
+    requireReleasable(thread);
+  }
+
+  /** A release for a file that is passed through, whose stores need no write-back. */
+  public void requireReleasable(int thread) {
+    if (lossReports != null) {
+      lossReports.requireReleasable(thread, inode.pages().lastFailure());
     }
   }
 

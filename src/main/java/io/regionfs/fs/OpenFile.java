@@ -130,7 +130,10 @@ public interface OpenFile extends AutoCloseable {
     throw new FsException(Errno.EOPNOTSUPP, "no home");
   }
 
-  /** False if reads fail, because the file has ended or a lock was lost. Does not wait. */
+  /** EIO if the file has lost stores. For a caller that reads its memory by other means. */
+  default void requireWhole() {}
+
+  /** False if reads fail: the file has ended or lost stores, or a lock was lost. Does not wait. */
   default boolean isUsable() {
     return true;
   }
@@ -222,9 +225,10 @@ public interface OpenFile extends AutoCloseable {
    * The same for a caller who may have no right to change the file. It is told of lost stores, but
    * their mark stays.
    *
+   * @param thread of the program, whose process is told of a loss once; 0 if it is not known
    * @param mayChange is asked only if the file is marked, and is not open for writing
    */
-  default void fsync(boolean dataOnly, BooleanSupplier mayChange) {
+  default void fsync(boolean dataOnly, int thread, BooleanSupplier mayChange) {
     fsync(dataOnly);
   }
 

@@ -8,9 +8,11 @@ import io.regionfs.data.Region;
 import io.regionfs.data.RegionCopy;
 import io.regionfs.data.TransferBuffer;
 import io.regionfs.fs.inodes.ExportedFiles;
+import io.regionfs.fs.inodes.FileLosses;
 import io.regionfs.fs.inodes.OpenInodes;
 import io.regionfs.fs.inodes.SmallFiles;
 import io.regionfs.fs.pages.FetchedBytes;
+import io.regionfs.meta.LossMark;
 import io.regionfs.model.AttributeChange.Kill;
 import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
@@ -49,12 +51,13 @@ final class RegionFile implements OpenFile {
   private final ExportedFiles exporters;
   private final SmallFiles.Reader small;
   private final ExportedFiles.@Nullable Writer writer;
+  private final FileLosses losses;
+
+  /** Null unless the file is open for writing. */
+  private final FileLosses.@Nullable Writer lossReports;
 
   /** The failed write-back that precedes this open or its last sync. */
   private volatile @Nullable FsException syncedFailure;
-
-  /** Whether a sync has looked for the failures before this open, and on other hosts. */
-  private volatile boolean wasSynced;
 
   /** The failed write-back that no close reports. */
   private volatile @Nullable FsException knownFailure;
@@ -85,7 +88,9 @@ final class RegionFile implements OpenFile {
     this.hold = hold;
     this.flags = flags;
     this.locks = locks;
-    this.words = new FileWords(wordHost, hold.inode(), locks, this::explained);
+    this.losses = hold.inode().losses();
+    this.lossReports = flags.write() ? losses.newWriter(opener) : null;
+    this.words = new FileWords(wordHost, hold.inode(), locks, lossReports, this::explained);
     this.keepsPages = keepsPages;
     this.knownFailure = flags.write() ? hold.inode().pages().lastFailure() : null;
     this.syncedFailure = knownFailure;
@@ -97,6 +102,7 @@ final class RegionFile implements OpenFile {
   @Override
   public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
     checkRead(offset, length);
+    requireWhole();
     if (mayBeSmall() && small.read(offset, length, staging, sink, false)) {
       return;
     }
@@ -121,6 +127,7 @@ final class RegionFile implements OpenFile {
   public void readPages(
       long offset, int length, TransferBuffer staging, FetchedBytes ahead, ReadSink sink) {
     checkRead(offset, length);
+    losses.requirePagesReadable(length);
     if (mayBeSmall()
         && hold.inode()
             .pages()
@@ -161,6 +168,7 @@ final class RegionFile implements OpenFile {
       throw new FsException(Errno.EXDEV, "a file of another kind");
     }
     other.checkRead(offset, 0);
+    other.requireWhole();
     return other.regionIfWritten();
   }
 
@@ -169,6 +177,11 @@ final class RegionFile implements OpenFile {
     OffsetChecks.checkOffset(offset);
     OffsetChecks.checkOffset(length);
     markRead();
+  }
+
+  @Override
+  public void requireWhole() {
+    losses.requireReadable();
   }
 
   @Override
@@ -267,17 +280,19 @@ final class RegionFile implements OpenFile {
       }
     } catch (FsException e) {
       FsException why = explained(e);
-      onStoresLost(why);
+      onStoresLost(
+          why, e instanceof FileLocks.LostException ? LossMark.LOCK_LOST : LossMark.of(why));
       throw why;
     } catch (RuntimeException e) {
-      onStoresLost(new FsException(Errno.EIO, "a write-back has failed", e));
+      FsException why = new FsException(Errno.EIO, "a write-back has failed", e);
+      onStoresLost(why, LossMark.of(why));
       throw e;
     }
   }
 
   /** In this order: the sync that reports the failure has to find its mark. */
-  private void onStoresLost(FsException why) {
-    hold.lostStores().mark(hold.inode().id(), why);
+  private void onStoresLost(FsException why, LossMark mark) {
+    losses.onStoresLost(why, mark);
     hold.inode().pages().onStoresRefused(why);
   }
 
@@ -288,7 +303,7 @@ final class RegionFile implements OpenFile {
 
   @Override
   public boolean remembersLostStores() {
-    return !hold.lostStores().isPending(hold.inode().id());
+    return losses.isMarkCommitted();
   }
 
   @Override
@@ -323,7 +338,7 @@ final class RegionFile implements OpenFile {
     try {
       locks.requireKept();
       hold.inode().requireUsable();
-      return true;
+      return !losses.mayBeBlocked();
     } catch (FsException e) {
       return false;
     }
@@ -397,12 +412,12 @@ final class RegionFile implements OpenFile {
 
   @Override
   public void fsync(boolean dataOnly) {
-    fsync(dataOnly, () -> true);
+    fsync(dataOnly, 0, () -> true);
   }
 
   @Override
-  public void fsync(boolean dataOnly, BooleanSupplier mayChange) {
-    reportLostStores(mayChange);
+  public void fsync(boolean dataOnly, int thread, BooleanSupplier mayChange) {
+    reportLostStores(thread, mayChange);
     locks.requireKept();
     Region region = regionIfWritten();
     if (region == null) {
@@ -416,27 +431,26 @@ final class RegionFile implements OpenFile {
   }
 
   /** Throws once for each failed write-back here, and for a mark that this open finds. */
-  private void reportLostStores(BooleanSupplier mayChange) {
-    FsException last = hold.inode().pages().lastFailure();
-    FsException untold = flags.write() && !Objects.equals(last, syncedFailure) ? last : null;
-    if (untold == null && !(flags.write() && wasSynced)) {
-      untold = hold.lostStores().find(hold.inode().id(), flags.write());
-    }
-    syncedFailure = last;
-    wasSynced = true;
-    if (untold == null || !untold.isLackOfRoom()) {
-      knownFailure = last; // stores without room have left the mapping, which fails a close too
-    }
+  private void reportLostStores(int thread, BooleanSupplier mayChange) {
+    FsException untold =
+        lossReports == null ? losses.syncAsReader(mayChange) : syncAsWriter(lossReports, thread);
     if (untold != null) {
-      if (flags.write() || mayChange.getAsBoolean()) {
-        hold.lostStores().clear(hold.inode().id());
-      }
       Region attached = hold.inode().isAttached() ? regionIfWritten() : null;
       if (attached != null) {
         attached.seekRoomAgain(); // the program may make room, and store again
       }
       throw untold;
     }
+  }
+
+  private @Nullable FsException syncAsWriter(FileLosses.Writer reports, int thread) {
+    FsException last = hold.inode().pages().lastFailure();
+    FsException untold = reports.sync(thread, Objects.equals(last, syncedFailure) ? null : last);
+    syncedFailure = last;
+    if (untold == null || !untold.isLackOfRoom()) {
+      knownFailure = last; // stores without room have left the mapping, which fails a close too
+    }
+    return untold;
   }
 
   @Override
@@ -479,6 +493,7 @@ final class RegionFile implements OpenFile {
   @Override
   public long seek(long offset, boolean hole) {
     hold.inode().requireUsable();
+    requireWhole(); // cp(1) does not read what it takes for a hole
     long size = hold.inode().sizeWithoutHoles();
     if (offset >= 0 && offset < size) {
       return hole ? size : offset; // grep asks this of each file that is larger than its buffer
@@ -506,6 +521,9 @@ final class RegionFile implements OpenFile {
 
   private void close(Runnable endHold) {
     small.close();
+    if (lossReports != null) {
+      lossReports.close();
+    }
     if (writer != null) {
       exporters.closed(hold.inode().id(), writer);
     }

@@ -813,6 +813,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     forgetListener = listener;
     evictor.kernel(listener);
     keptPages.kernel(listener);
+    inodes.onPagesLackStores(listener::onStoresLost);
   }
 
   /** Tells the open files, then the listener. */
@@ -871,6 +872,11 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     }
 
     @Override
+    public void onStoresLost(InodeId file) {
+      inodes.onStoresLost(file);
+    }
+
+    @Override
     public void forgetAll() {
       prefetched.dropAll();
       inodes.forgetAll();
@@ -880,6 +886,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
         inodes.passed().forEach(listener::refresh);
       }
       inodes.all().forEach(RegionFileSystem.this::onUnleased);
+      inodes.unsealed().forEach(borrowed::onUnleased);
     }
   }
 

@@ -18,6 +18,7 @@ import io.regionfs.model.RegionStat;
 import io.regionfs.restart.LockRecords;
 import java.util.List;
 import java.util.function.BiFunction;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -92,6 +93,7 @@ final class SealedFile implements OpenFile {
     OffsetChecks.checkOffset(offset);
     OffsetChecks.checkOffset(length);
     markRead();
+    requireWhole();
     try {
       Region region = inode.regionIfWritten();
       if (region == null) {
@@ -106,6 +108,14 @@ final class SealedFile implements OpenFile {
     }
   }
 
+  /** No store can be lost after the seal, so a missed recall does not matter. */
+  @Override
+  public void requireWhole() {
+    if (inode.losses().mayBeBlocked()) {
+      inode.losses().requireReadable();
+    }
+  }
+
   @Override
   public void markRead() {
     if (marksRead) {
@@ -116,6 +126,7 @@ final class SealedFile implements OpenFile {
   @Override
   public long seek(long offset, boolean hole) {
     inode.requireUsable();
+    requireWhole();
     if (offset < 0 || offset >= file.size()) {
       throw new FsException(Errno.ENXIO, "seek to " + offset + " beyond the end");
     }
@@ -137,7 +148,17 @@ final class SealedFile implements OpenFile {
 
   @Override
   public void fsync(boolean dataOnly) {
+    fsync(dataOnly, 0, () -> true);
+  }
+
+  @Override
+  public void fsync(boolean dataOnly, int thread, BooleanSupplier mayChange) {
     requireUsable();
+    FsException lost =
+        inode.losses().mayBeBlocked() ? inode.losses().syncAsReader(mayChange) : null;
+    if (lost != null) {
+      throw lost;
+    }
   }
 
   private void requireUsable() {
@@ -245,6 +266,7 @@ final class SealedFile implements OpenFile {
   /** For copy_file_range(2) from this file. Null if it is empty. */
   @Nullable Region toCopy() {
     requireUsable();
+    requireWhole();
     markRead();
     try {
       return inode.regionIfWritten();

@@ -134,7 +134,8 @@ public final class Messages {
             message.getSealed() ? Seal.SEALED : message.getSealPending() ? Seal.PENDING : Seal.NONE,
             message.getAtHome(),
             message.getDataVersion(),
-            Math.max(1, message.getWordBytes())));
+            Math.max(1, message.getWordBytes()),
+            message.getLacksStores()));
   }
 
   private static Attributes.ShownCtime shownCtime(io.regionfs.proto.Attributes message) {

@@ -105,11 +105,7 @@ public interface Metadata extends AutoCloseable {
   /** The hidden attribute that keeps the st_ino of a file that has been copied from its origin. */
   String SHOWN_NUMBER = "regionfs.shown_number";
 
-  /**
-   * The attribute of a file that lacks stores into its mappings, of which no program was told. Its
-   * value is the name of the error, or begins with {@link
-   * io.regionfs.model.FileHealth#HOST_LOST_MARK}.
-   */
+  /** The attribute of a file that has lost stores: a {@link LossMark}. */
   String LOST_STORES = "regionfs.lost_stores";
 
   /** ENOENT, ENOTDIR. */
@@ -485,6 +481,12 @@ public interface Metadata extends AutoCloseable {
     return 0;
   }
 
+  /**
+   * Positive while recalls reach this node, and the same for as long as it has missed none.
+   * Otherwise negative, with another number for each gap; 0 before the node has met a leader.
+   */
+  long recallEra();
+
   /** The attributes of an inode on which this node has a lease; otherwise null. */
   default @Nullable Attributes leasedAttributes(InodeId inode) {
     try {
@@ -526,6 +528,9 @@ public interface Metadata extends AutoCloseable {
     default void recalled(InodeId inode) {
       forget(inode);
     }
+
+    /** Follows {@link #recalled} if the file {@link Attributes.Storage#lacksStores}. */
+    default void onStoresLost(InodeId file) {}
 
     /** Only the access time has changed, and the lease stays. Nobody waits for this. */
     default void accessed(InodeId inode) {}

@@ -48,10 +48,17 @@ public record Attributes(
    * @param dataVersion changes with the bytes of a file that is not at home; 0: not known
    * @param wordBytes the size of the elements that programs store into a file's mappings; 1 unless
    *     a user has declared it
+   * @param lacksStores whether the file has a mark of lost stores that fails its reads
    */
-  public record Storage(Layout layout, Seal seal, boolean atHome, long dataVersion, int wordBytes) {
+  public record Storage(
+      Layout layout,
+      Seal seal,
+      boolean atHome,
+      long dataVersion,
+      int wordBytes,
+      boolean lacksStores) {
     public Storage(Layout layout, Seal seal, boolean atHome, long dataVersion) {
-      this(layout, seal, atHome, dataVersion, 1);
+      this(layout, seal, atHome, dataVersion, 1, false);
     }
 
     public Storage(Layout layout, Seal seal, boolean atHome) {

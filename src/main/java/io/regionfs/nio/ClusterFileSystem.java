@@ -115,7 +115,9 @@ final class ClusterFileSystem extends FileSystem {
                 if (attributes.type() != FileType.FILE) {
                   throw new FsException(Errno.EISDIR, "a directory has no memory");
                 }
-                return cluster.memory(attributes, mode, file::close);
+                return cluster
+                    .memory(attributes, mode, file::close)
+                    .checkedBy(opened.file()::requireWhole);
               });
       completed = true;
       return memory;

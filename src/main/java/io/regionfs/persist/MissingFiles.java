@@ -68,7 +68,10 @@ final class MissingFiles {
     workers.forEach(
         list(root, excluded, workers),
         file -> {
-          if (file.stat().isFile() && !stored.contains(file.version()) && file.isLost(root)) {
+          if (file.stat().isFile()
+              && !stored.contains(file.version())
+              && file.isLost(root)
+              && LostStores.of(root, file.name()) != Loss.REFUSED) {
             lost.put(file.name(), earlier.getOrDefault(file.name(), Instant.now()));
           } else if (file.stat().isDirectory() && !file.name().isEmpty() && file.isLost(root)) {
             blocked.add(file.name());

@@ -187,6 +187,10 @@ final class Call {
     return method.equals("fsync");
   }
 
+  boolean failsForLostStores() {
+    return reportsWriteBacks() || method.equals("read") || method.equals("readPages");
+  }
+
   private boolean sets(String attribute) {
     return method.equals("setXattr") && names(attribute);
   }

@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -45,6 +46,9 @@ final class Calls {
 
   /** Why write-backs of each file may have failed. A later fsync reports their errors. */
   private final Map<InodeId, Set<Cause>> ofWriteBacks = new HashMap<>();
+
+  /** The files of which a write-back has failed, or has ended with its node and had a cause to. */
+  private final Set<InodeId> refusedWriteBacks = new HashSet<>();
 
   /** When a kernel has last read or written a page of each file. */
   private final Map<InodeId, Long> pagedAt = new HashMap<>();
@@ -143,10 +147,16 @@ final class Calls {
   private void keepCauses(Call writeBack) {
     for (InodeId file : writeBack.inodes) {
       ofWriteBacks.computeIfAbsent(file, _ -> EnumSet.noneOf(Cause.class)).addAll(writeBack.causes);
+      if (writeBack.node.process().isDead() && !writeBack.causes.isEmpty()) {
+        refusedWriteBacks.add(file);
+      }
     }
   }
 
   private FsException explain(Call call, FsException failure) {
+    if (call.writesBack()) {
+      refusedWriteBacks.addAll(call.inodes);
+    }
     if (failure.errno() == Errno.ESTALE && call.mayHaveLostNewFile()) {
       return new Cause.Explained(failure, Cause.LEASE_LOST);
     }
@@ -156,6 +166,9 @@ final class Calls {
     call.noteCauses(faults.outages);
     if (call.reportsWriteBacks()) {
       call.inodes.forEach(inode -> inheritCauses(call, inode));
+    }
+    if (call.failsForLostStores() && call.inodes.stream().anyMatch(this::mayBeMarked)) {
+      call.causes.add(Cause.STORES_LOST);
     }
     if (call.writesBack() && failure.errno() == Errno.ENOSPC) {
       noteRecentLackOfRoom(call);
@@ -168,6 +181,14 @@ final class Calls {
     }
     scheduler.story.fail(new AssertionError(describe(call, "fails without a cause"), failure));
     return failure;
+  }
+
+  /** Only a write-back with a cause can fail. */
+  private boolean mayBeMarked(InodeId file) {
+    return refusedWriteBacks.contains(file)
+        || open.stream()
+            .anyMatch(
+                call -> call.writesBack() && call.inodes.contains(file) && !call.causes.isEmpty());
   }
 
   private void noteRecentLackOfRoom(Call writeBack) {

@@ -28,7 +28,9 @@ enum Cause {
    * A host of the file has no room for the write, and no host to which it may move or spill has.
    */
   HOST_FULL(Errno.ENOSPC),
-  QUOTA_USED_UP(Errno.EDQUOT);
+  QUOTA_USED_UP(Errno.EDQUOT),
+  /** A read or a sync comes after a write-back of its file has failed. */
+  STORES_LOST(Errno.EIO);
 
   final Errno errno;
 

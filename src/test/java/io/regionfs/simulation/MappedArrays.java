@@ -19,7 +19,8 @@ import java.util.Map;
 
 /**
  * Sparse files that are larger than their quota or their hosts. Programs store into their mappings,
- * and seldom ask for errors. Others copy the files by the steps of a stage-out.
+ * and seldom ask for errors. Others copy the files by the steps of a stage-out, or read them
+ * without looking for a mark.
  */
 final class MappedArrays {
   private static final long QUOTA_BYTES = 64L * PAGE;
@@ -107,6 +108,9 @@ final class MappedArrays {
       pages.use(file);
       pages.requests = (page, request) -> writeBack(node, array, file, page, request);
       try {
+        if (scheduler.oneIn(4)) { // no page of a marked file can be touched
+          sync(node, array, file);
+        }
         for (int i = scheduler.oneOf(List.of(1, 1, 3)); i > 0; i--) {
           store(node, array, pages);
           faults.rest(
@@ -161,9 +165,35 @@ final class MappedArrays {
     }
   }
 
-  void copy(Program program) {
-    if (!arrays.isEmpty()) {
+  void copy(Program program) throws InterruptedException {
+    if (arrays.isEmpty()) {
+      return;
+    }
+    if (scheduler.oneIn(3)) {
+      follow(program, scheduler.oneOf(arrays));
+    } else {
       copy(program, scheduler.oneOf(arrays));
+    }
+  }
+
+  /** Reads through one descriptor, which may be older than the mark. */
+  private void follow(Program program, StoredArray array) throws InterruptedException {
+    NodeHost.Node node = program.node;
+    array.tell(node, "follow ...");
+    try (OpenFile file = open(node, array, Program.O_RDONLY)) {
+      for (int i = 0; i < 6; i++) {
+        StoredArray.Read read = array.new Read();
+        long era = node.metadata().recallEra();
+        boolean isUpgraded = node.metadata().clusterVersion() == ClusterVersion.LATEST;
+        var _ = program.read(file, 0, PAGE);
+        if (era > 0 && isUpgraded && arrays.contains(array)) {
+          read.onSuccess();
+        }
+        faults.rest(
+            node.process(), scheduler.someNanos(Duration.ofMillis(1), Duration.ofSeconds(2)));
+      }
+    } catch (FsException e) {
+      requireExplained(array, e);
     }
   }
 

@@ -11,7 +11,7 @@ import java.util.Optional;
 /**
  * Knows what has become of each store into one mapped file. No word is stored twice. A copy that
  * finds no mark must have each earlier store, unless a program was told or the store's node is
- * gone.
+ * gone. A read must fail from a refused store until a sync has reported it.
  */
 final class StoredArray {
   static final int BYTES = 2 * Program.MOST_BYTES;
@@ -147,6 +147,23 @@ final class StoredArray {
       }
       boolean mayBeTold = store.writeBack != 0 && (store.writeBack <= toldUpTo || syncing > 0);
       return store.state == State.WRITTEN || !mayBeTold;
+    }
+  }
+
+  /** What a read needs that begins now, on a node that gets recalls. */
+  final class Read {
+    private final List<Store> marked =
+        stores.stream().filter(store -> store.state == State.MARKED).toList();
+
+    /** It has succeeded, and a refused store is never made again. */
+    void onSuccess() {
+      marked.stream()
+          .filter(store -> store.writeBack > toldUpTo && syncing == 0)
+          .findFirst()
+          .ifPresent(store ->
+              fail(
+                  "it can be read without the store of %s at %d"
+                      .formatted(store.node, store.offset)));
     }
   }
 

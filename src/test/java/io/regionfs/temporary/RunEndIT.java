@@ -77,6 +77,32 @@ class RunEndIT {
   }
 
   @Test
+  void aLossInARemovedFileFailsTheJobUnlessAProgramWasTold() throws Exception {
+    String script =
+        """
+        cat >fill.py <<'END'
+        import contextlib, mmap, os, sys
+        file = os.open("/tmp/m/limited", os.O_RDWR | os.O_TMPFILE)
+        os.ftruncate(file, 4 << 20)
+        array = mmap.mmap(file, 0)
+        array[::4096] = b"x" * 1024
+        with contextlib.suppress(OSError):
+            array.flush() if sys.argv[1] == "msync" else os.close(file)
+        END
+        for call in close msync; do
+          regionfs run /tmp/m --hosts 'gpu[01-02]' --memory 32M -o nopassthrough -- sh -ec "
+            mkdir /tmp/m/limited; regionfs quota set /tmp/m/limited --bytes 1M
+            ssh gpu02 python3 - $call <fill.py" 2>&1 | grep -c 'no program was told'
+          echo ${PIPESTATUS[0]}
+        done\
+        """;
+    try (SshHosts hosts = new SshHosts(2)) {
+      Shell.Result result = hosts.on("gpu01", script);
+      assertThat(result.out()).as(result.err()).isEqualTo("1\n1\n0\n0\n");
+    }
+  }
+
+  @Test
   void theCommandOutlivesOneOfThreeReplicasAndIsEndedWithTheSecond() throws Exception {
     String script =
         """

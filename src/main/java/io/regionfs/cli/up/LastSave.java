@@ -80,7 +80,7 @@ record LastSave(
 
   /**
    * Names the files that have lost stores, and returns false if there are any. The command may have
-   * computed with their zeros, so this matters also for files that nobody saves.
+   * computed with their zeros, so this matters also for files that nobody saves, or that are gone.
    */
   private boolean checkStores(List<String> hosts) throws InterruptedException {
     for (String host : hosts) { // any mount knows of all files

@@ -110,7 +110,13 @@ public final class FileAttributes {
     Attributes merged = current != null ? current : withoutHome(committed);
     inodes.sizeOutdated(committed.inode(), current == null);
 
-    return inodes.withAccessTime(merged);
+    return inodes.withAccessTime(merged.storage().lacksStores() ? withMemory(merged) : merged);
+  }
+
+  /** {@code tar --sparse} would take a file without memory for a hole, and not read it. */
+  private static Attributes withMemory(Attributes file) {
+    long allocated = Math.max(Block.BYTES, file.allocatedBytes());
+    return file.with(new RegionStat(file.size(), allocated, file.mtime(), file.ctime()));
   }
 
   private Attributes withoutHome(Attributes committed) {

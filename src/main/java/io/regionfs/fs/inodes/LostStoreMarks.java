@@ -1,12 +1,11 @@
 package io.regionfs.fs.inodes;
 
+import io.regionfs.meta.LossMark;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;
-import io.regionfs.model.FileHealth;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
 import java.nio.charset.StandardCharsets;
-import java.util.Arrays;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
@@ -15,9 +14,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Marks the files that lack stores into their mappings, because a write-back has failed. Most
- * programs never ask for that error, so copies of the file must find it. The mark is the attribute
+ * Sets, reads and removes the marks of files that have lost stores. The mark is the attribute
  * {@link Metadata#LOST_STORES}. It stays until fsync(2) has reported it, or the file is emptied.
+ * {@link FileLosses} has its effects.
  *
  * <p>Any host may remove a mark, so this class never remembers that it has set one. Thread-safe.
  */
@@ -26,33 +25,40 @@ public final class LostStoreMarks {
   private static final byte[] NAME = Metadata.LOST_STORES.getBytes(StandardCharsets.UTF_8);
 
   private final Metadata metadata;
+  private final UnreportedLosses unreported;
   private final Executor later;
 
   /** The marks that the metadata service has not taken yet. */
-  private final Map<InodeId, Errno> pending = new ConcurrentHashMap<>();
+  private final Map<InodeId, Pending> pending = new ConcurrentHashMap<>();
+
+  private record Pending(LossMark mark, boolean isReported) {}
 
   /**
    * @param later runs a task after a pause
    */
   LostStoreMarks(Metadata metadata, Executor later) {
     this.metadata = metadata;
+    this.unreported = new UnreportedLosses(metadata);
     this.later = later;
   }
 
   /** Returns when the mark is committed or {@linkplain #isPending pending}. */
-  public void mark(InodeId file, FsException failure) {
-    Errno cause = failure.isLackOfRoom() ? failure.errno() : Errno.EIO;
+  void mark(InodeId file, LossMark mark) {
+    Pending wanted = new Pending(mark, false);
     try {
-      commit(file, cause);
+      commit(file, wanted);
     } catch (FsException e) {
-      if (pending.put(file, cause) == null) {
+      Pending earlier = pending.putIfAbsent(file, wanted);
+      if (earlier == null) {
         LOG.warn("Inode {} has lost stores, and cannot be marked yet: {}", file, e.getMessage());
         later.execute(() -> retry(file));
+      } else if (mark.blocksFile()) {
+        pending.replace(file, wanted);
       }
     }
   }
 
-  public boolean isPending(InodeId file) {
+  boolean isPending(InodeId file) {
     return pending.containsKey(file);
   }
 
@@ -62,10 +68,9 @@ public final class LostStoreMarks {
   }
 
   private void commitPending(InodeId file) {
-    Errno cause = pending.get(file);
-    if (cause != null) {
-      commit(file, cause);
-      pending.remove(file);
+    for (Pending next = pending.get(file); next != null; next = pending.get(file)) {
+      commit(file, next);
+      pending.remove(file, next);
     }
   }
 
@@ -77,12 +82,18 @@ public final class LostStoreMarks {
     }
   }
 
-  private void commit(InodeId file, Errno cause) {
+  /** The record comes first, so that whoever reports the mark finds it. */
+  private void commit(InodeId file, Pending wanted) {
     try {
-      String earlier = committed(file);
-      if (earlier == null || earlier.startsWith(FileHealth.HOST_LOST_MARK)) {
-        metadata.setXattr(file, NAME, cause.name().getBytes(StandardCharsets.UTF_8), 0);
-        LOG.warn("Inode {} has lost stores into its mapping: {}", file, cause);
+      LossMark earlier = committed(file);
+      if (earlier == null
+          || earlier.isOfLostHost()
+          || (wanted.mark.blocksFile() && !earlier.blocksFile())) {
+        if (!wanted.isReported) {
+          unreported.add(file);
+        }
+        metadata.setXattr(file, NAME, wanted.mark.text().getBytes(StandardCharsets.UTF_8), 0);
+        LOG.warn("Inode {} has lost stores into its mapping: {}", file, wanted.mark.text());
       }
       metadata.sync(); // the service counts the marks, also those in delegated directories
     } catch (FsException e) {
@@ -90,43 +101,41 @@ public final class LostStoreMarks {
     }
   }
 
-  /**
-   * The error for fsync(2); null if the file has no mark.
-   *
-   * @param forWriter a writer asks about its own stores, so it is not told of a lost host's
-   */
-  public @Nullable FsException find(InodeId file, boolean forWriter) {
-    Errno waiting = pending.get(file);
-    String mark = waiting != null ? waiting.name() : committed(file);
-    if (mark == null || (forWriter && mark.startsWith(FileHealth.HOST_LOST_MARK))) {
-      return null;
-    }
-    Errno cause =
-        Arrays.stream(Errno.values())
-            .filter(errno -> errno.name().equals(mark))
-            .findAny()
-            .orElse(Errno.EIO);
-    return new FsException(cause, "stores into a mapping of inode " + file + " were lost");
+  /** Null if the file has no mark. */
+  @Nullable LossMark find(InodeId file) {
+    Pending waiting = pending.get(file);
+    return waiting != null ? waiting.mark : committed(file);
   }
 
-  private @Nullable String committed(InodeId file) {
+  private @Nullable LossMark committed(InodeId file) {
     try {
-      return new String(metadata.xattr(file, NAME), StandardCharsets.UTF_8);
+      return new LossMark(new String(metadata.xattr(file, NAME), StandardCharsets.UTF_8));
     } catch (FsException e) {
       requireAbsence(e);
       return null;
     }
   }
 
-  /** Removes the mark, if there is one. It stays if this host or its caller may not do that. */
-  public void clear(InodeId file) {
-    pending.remove(file);
+  /** A program gets an error for the file's lost stores. */
+  void onReported(InodeId file) {
+    pending.computeIfPresent(file, (_, waiting) -> new Pending(waiting.mark, true));
+    unreported.remove(file); // a pending mark may have its record already
+  }
+
+  /** Removes the mark, if there is one. It stays if this host may not do that. */
+  void clear(InodeId file) {
     try {
+      commitPending(file); // an unreported loss needs its record
       if (committed(file) != null) {
-        metadata.removeXattr(file, NAME);
+        boolean _ =
+            metadata.onOwnBehalf(() -> {
+              metadata.removeXattr(file, NAME);
+              return true;
+            });
         metadata.sync();
       }
     } catch (FsException e) {
+      pending.remove(file);
       LOG.debug("Inode {} may keep its mark of lost stores: {}", file, e.getMessage());
     }
   }

@@ -52,6 +52,7 @@ public final class OpenInode {
 
   private final PrivilegeRemoval privileges;
   private final AccessTime accessTime;
+  private final FileLosses losses;
   private final TwinEvictor evictor;
   private final CopyUps copyUps;
 
@@ -107,10 +108,12 @@ public final class OpenInode {
       TwinEvictor evictor,
       CopyUps copyUps,
       AccessTime accessTime,
+      FileLosses losses,
       Consumer<InodeId> ending) {
     this.id = id;
     this.lock = environment.newLock();
     this.accessTime = accessTime;
+    this.losses = losses;
     this.evictor = evictor;
     this.metadata = metadata;
     this.privileges = new PrivilegeRemoval(id, metadata);
@@ -145,6 +148,7 @@ public final class OpenInode {
         atService.checkIdle();
       }
       boolean wrote = atService.mayBeInSession();
+      FileLosses.Question asked = losses.question();
       Attributes told = atService.begin(write);
       if (write) {
         joinedWriters = wrote || (told != null && told.atHome());
@@ -158,6 +162,7 @@ public final class OpenInode {
       accessTime.seen(known);
       if (known != null) {
         learnWordSize(known);
+        losses.learn(asked, known);
       }
       count(write);
       return true;
@@ -183,6 +188,7 @@ public final class OpenInode {
       } else {
         atService.beginCreated(made, write);
         created = true;
+        losses.learn(losses.question(), made);
       }
       learnWordSize(made);
       count(write);
@@ -567,6 +573,10 @@ public final class OpenInode {
     return privileges;
   }
 
+  public FileLosses losses() {
+    return losses;
+  }
+
   public FileRoom room() {
     return region.room();
   }
@@ -592,6 +602,9 @@ public final class OpenInode {
   public @Nullable BackingFile backing(boolean writeOnly) {
     lock.lock();
     try {
+      if (opens > 0 && losses.mayBeBlocked()) {
+        region.decidePassing(false); // the kernel would read the holes
+      }
       return opens == 0 ? null : region.passThrough(writes > 0, writeOnly);
     } finally {
       lock.unlock();
@@ -660,11 +673,11 @@ public final class OpenInode {
     sizeOutdated = now;
   }
 
-  /** See {@link OpenRegion#resumePassing}. */
+  /** See {@link OpenRegion#decidePassing}. */
   public void resumePassing(boolean passed) {
     lock.lock();
     try {
-      region.resumePassing(passed);
+      region.decidePassing(passed);
     } finally {
       lock.unlock();
     }

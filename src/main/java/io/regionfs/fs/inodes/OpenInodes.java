@@ -22,6 +22,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -50,7 +51,8 @@ public final class OpenInodes implements AutoCloseable {
   private final SurvivingOpens survivors;
   private final boolean accessTimes;
   private final UnreportedReads reads;
-  private final LostStoreMarks lostStores;
+  private final FileLosses.Host losses;
+  private volatile Consumer<InodeId> dropLostPages = file -> {};
   private volatile boolean closed;
 
   /**
@@ -76,7 +78,12 @@ public final class OpenInodes implements AutoCloseable {
         new CloseQueue(environment, metadata, regions, policy.self(), this::removeIfUnused);
     this.deferred = new DeferredCloses(environment, metadata, closeQueue, policy.self());
     this.reads = new UnreportedReads(environment, metadata, closeQueue::later);
-    this.lostStores = new LostStoreMarks(metadata, closeQueue::later);
+    this.losses =
+        new FileLosses.Host(
+            new LostStoreMarks(metadata, closeQueue::later),
+            new LossNotices(environment),
+            new RecallEras(environment, metadata),
+            file -> dropLostPages.accept(file));
   }
 
   /** Opens a file. EISDIR or ELOOP if the inode is not a file. */
@@ -101,6 +108,9 @@ public final class OpenInodes implements AutoCloseable {
         throw e;
       }
       if (opened) {
+        if (!inherited && inode.losses().mayBeBlocked()) {
+          inode.losses().catchUp(); // earlier opens may have left pages
+        }
         return hold(inode, write);
       }
       table.remove(id, inode);
@@ -115,8 +125,8 @@ public final class OpenInodes implements AutoCloseable {
       Region region = hold.inode().regionToChange(size);
       hold.inode().privileges().kill(kill, caller);
       region.truncate(size);
-      if (size == 0) { // any other size may keep a place of lost stores
-        lostStores.clear(id);
+      if (size == 0) {
+        hold.inode().losses().onEmptied();
       }
     } catch (RuntimeException e) {
       throw new OriginOpens(environment, metadata).closeAfter(hold, e);
@@ -399,7 +409,37 @@ public final class OpenInodes implements AutoCloseable {
   }
 
   public LostStoreMarks lostStores() {
-    return lostStores;
+    return losses.marks();
+  }
+
+  /** The listener has the kernel drop the pages of a file that has lost stores. */
+  public void onPagesLackStores(Consumer<InodeId> listener) {
+    dropLostPages = listener;
+  }
+
+  /** See {@link Metadata.ForgetListener#onStoresLost}. */
+  public void onStoresLost(InodeId id) {
+    OpenInode inode = table.get(id);
+    if (inode != null) {
+      inode.losses().onBlocked();
+    }
+    dropLostPages.accept(id);
+  }
+
+  /** Asks whether the file has lost stores, if this node may have missed that. */
+  public void catchUpOnLosses(InodeId id) {
+    OpenInode inode = table.get(id);
+    if (inode != null) {
+      inode.losses().catchUp();
+    }
+  }
+
+  /** The inodes that can still lose stores, because they were not sealed at their open. */
+  public List<InodeId> unsealed() {
+    return table.values().stream()
+        .filter(inode -> inode.sealed() == null)
+        .map(OpenInode::id)
+        .toList();
   }
 
   /** The pages of the files that may have stores which the kernel has not written back. */
@@ -445,6 +485,7 @@ public final class OpenInodes implements AutoCloseable {
         evictor,
         copyUps,
         new AccessTime(environment, accessTimes, (time, before) -> reads.add(id, time, before)),
+        new FileLosses(losses, id),
         this::noteClosing);
   }
 
@@ -548,10 +589,6 @@ public final class OpenInodes implements AutoCloseable {
 
     public OpenInode inode() {
       return inode;
-    }
-
-    public LostStoreMarks lostStores() {
-      return lostStores;
     }
 
     /** The open is for reading too, so a program can map the file through it. */

@@ -485,8 +485,8 @@ final class OpenRegion {
     return passed;
   }
 
-  /** Takes over the decision of an earlier process, to which the kernel keeps. */
-  void resumePassing(boolean wasPassed) {
+  /** Decides unless that has been done, as for an earlier process, to which the kernel keeps. */
+  void decidePassing(boolean wasPassed) {
     if (!passingDecided) {
       passingDecided = true;
       passesOrigin = wasPassed && hasOrigin();

@@ -2,6 +2,7 @@ package io.regionfs.fs.xattrs;
 
 import io.regionfs.data.Regions;
 import io.regionfs.fs.inodes.EmptyFiles;
+import io.regionfs.fs.inodes.UnreportedLosses;
 import io.regionfs.fs.options.FsOptions;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.LastReportedException;
@@ -49,6 +50,7 @@ public final class ExtendedAttributes {
   private static final String REFRESH = "regionfs.refresh";
   private static final String WRITE_BACK = "regionfs.write_back";
   private static final byte[] LOST_STORES = Metadata.LOST_STORES.getBytes(StandardCharsets.UTF_8);
+  private static final String UNREPORTED_LOSSES = "regionfs.unreported_losses";
   private static final String LIFETIME = "regionfs.lifetime";
   private static final String EXPORTER = "regionfs.exporter";
   private static final byte[] CACHE = Metadata.CACHE.getBytes(StandardCharsets.UTF_8);
@@ -130,6 +132,7 @@ public final class ExtendedAttributes {
         yield new byte[0];
       }
       case Metadata.LOST_STORES -> lostStores(inode);
+      case UNREPORTED_LOSSES -> new UnreportedLosses(metadata).describe();
       case SELINUX -> label(inode, name);
       default -> {
         requireStored(text);

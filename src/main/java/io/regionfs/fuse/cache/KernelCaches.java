@@ -446,6 +446,11 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   }
 
   @Override
+  public void onStoresLost(InodeId inode) {
+    pageCache.drops().runBriefly(() -> dropPages(inode, 0, Long.MAX_VALUE));
+  }
+
+  @Override
   public boolean needsRefresh(InodeId inode) {
     return pageCache.needsRefresh(inode);
   }

@@ -497,7 +497,7 @@ final class FileHandlers implements AutoCloseable {
       opened.onChanged(); // reads must not find the refused bytes in the pages
       // After other failures the pages stay, because they may not be fetched again.
       if (e.isLackOfRoom()) {
-        drops.add(opened.file, offset, length);
+        drops.add(opened.file, 0, Long.MAX_VALUE); // other hosts may lose stores too
       }
       // The kernel would report the error without a request, so the node would not know to whom.
       if (!opened.file.remembersLostStores()) {
@@ -576,7 +576,7 @@ final class FileHandlers implements AutoCloseable {
     if (opened.cache != null) {
       opened.cache.onSynced();
     }
-    opened.file.fsync(dataOnly, () -> mayChange(in.caller(), opened.inode));
+    opened.file.fsync(dataOnly, in.thread(), () -> mayChange(in.caller(), opened.inode));
     fileSystem.sync();
     out.send();
   }

@@ -23,12 +23,16 @@ record WordFile(
 
   /** A program's own store into the word comes first, also without a release. */
   void before(WordCall call, boolean isRelaxed) {
+    boolean releases = call.change() != null && !isRelaxed;
     if (cache == null) {
+      if (releases) {
+        file.words().requireReleasable(thread);
+      }
       return;
     }
     cache.locking(thread);
-    if (call.change() != null && !isRelaxed) {
-      file.words().release();
+    if (releases) {
+      file.words().release(thread);
     }
     file.words().writeBackPageOf(call);
   }

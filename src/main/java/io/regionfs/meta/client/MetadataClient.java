@@ -622,6 +622,11 @@ public final class MetadataClient implements Metadata {
   }
 
   @Override
+  public long recallEra() {
+    return cache.recallEra();
+  }
+
+  @Override
   public void onBehalfOf(Requester requester, Runnable request) {
     commands.requesters().run(requester, request);
   }

@@ -167,6 +167,13 @@ final class NodeCache {
     return lossEpoch.get();
   }
 
+  /** See {@link io.regionfs.meta.Metadata#recallEra}. */
+  long recallEra() {
+    boolean held = isHeld(); // first: a new lease comes after its store
+    GrantedInodes current = store;
+    return held ? current.era() : current.term() == 0 ? 0 : -current.era();
+  }
+
   /** The number of cached inodes. */
   long size() {
     return store.size();
@@ -340,6 +347,10 @@ final class NodeCache {
       drop(inode);
     }
     inodes.forEach(inode -> tell(inode, listener::recalled));
+  }
+
+  void onStoresLost(InodeId file) {
+    tell(file, listener::onStoresLost);
   }
 
   /** Drops inodes that this node has had for itself. */

@@ -140,7 +140,8 @@ final class PackedPage extends AbstractList<Entry> implements RandomAccess {
   }
 
   static boolean isPackable(DirectoryEntry entry) {
-    return entry.getAttributes().getSealed() && !entry.getAttributes().getAtHome();
+    var file = entry.getAttributes();
+    return file.getSealed() && !file.getAtHome() && !file.getLacksStores();
   }
 
   private void putEntry(int index, Entry entry, ByteArrayOutputStream text) {

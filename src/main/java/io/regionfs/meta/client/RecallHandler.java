@@ -99,6 +99,7 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
         return;
       }
       cache.recalled(recall.getTerm(), inodes);
+      inodes.stream().limit(recall.getLackingStores()).forEach(cache::onStoresLost);
       if (recall.getAll()) {
         cache.forgetAll();
       }

@@ -79,6 +79,8 @@ import org.jspecify.annotations.Nullable;
  *   <li><b>Nodes that write a file</b> count as holders of a lease on it when it gets a set-user-id
  *       bit, a set-group-id bit or a capability. A write removes these, and the nodes do not ask
  *       before each write whether there are any.
+ *   <li><b>All nodes</b> count as holders when a file gets a mark of lost stores that fails reads.
+ *       Each recall says which of its files have one.
  *   <li><b>Delegated inodes</b> get no grants. See {@link JournalRecalls}. If their holder is away,
  *       the refusal brings its last reported state, which is outside the guarantee.
  *   <li><b>Access times</b> that reads move are the one exception to the guarantee. The leases
@@ -338,6 +340,11 @@ public final class CacheLeases {
     }
     for (Changes.Told told : changes.told()) {
       told.nodes().forEach(node -> grantTo(node, told.inode()));
+    }
+    for (long inode : changes.toldToAll()) {
+      if (!term.names().inodes().delegations().isDelegated(inode)) { // else no other node reads it
+        living(term.names()).forEach(node -> grantTo(node, inode));
+      }
     }
     PendingChange hold = recalls.changed(command, reply, inodes, sender, term.now());
     if (hold != null) {

@@ -19,6 +19,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -144,11 +145,20 @@ final class Outbox {
     holders.add(holder); // the other one is next
     List<Long> inodes = holder.nextRecall();
     long start = context.term.now();
-    return call(message.addAllInodes(inodes).setAll(inodes.isEmpty()))
+    addInodes(message, inodes);
+    return call(message.setAll(inodes.isEmpty()))
         .thenApply(answer -> {
           answer.ifPresent(reply -> onLeasesDropped(holder, reply, start));
           return answer.isPresent();
         });
+  }
+
+  private void addInodes(Recall.Builder message, List<Long> inodes) {
+    Map<Boolean, List<Long>> byLack =
+        inodes.stream().collect(Collectors.partitioningBy(context.term.names()::lacksStores));
+    message.addAllInodes(byLack.getOrDefault(true, List.of()));
+    message.setLackingStores(message.getInodesCount());
+    message.addAllInodes(byLack.getOrDefault(false, List.of()));
   }
 
   /** One message says of all its directories whether others need them. */

@@ -3,18 +3,43 @@ package io.regionfs.metaserver.state;
 import io.regionfs.meta.Metadata;
 import io.regionfs.metaserver.state.records.Inode;
 import io.regionfs.metaserver.state.records.Inodes;
+import io.regionfs.proto.Attributes;
 import io.regionfs.proto.LostStoreFiles;
 import io.regionfs.proto.Reply;
 import java.util.List;
+import java.util.function.LongPredicate;
+import java.util.function.Predicate;
 
-/** Counts the files that have a name and {@link Metadata#LOST_STORES}. Changes nothing. */
+/** Puts the files that have {@link Metadata#LOST_STORES} into replies. Changes nothing. */
 final class MarkedFiles {
   private static final int MOST_NAMED = 10;
   private static final int MOST_PATH_BYTES = 1024;
 
   private MarkedFiles() {}
 
-  /** Adds them to the answer to a query for the counts of files. */
+  /**
+   * Sets in a command's reply which files lack stores. A kept reply says so of none, because it is
+   * part of the state, which has to be the same in all releases.
+   */
+  static Reply showIn(Reply reply, LongPredicate lacksStores) {
+    Predicate<Attributes> differs =
+        file -> file.getLacksStores() != lacksStores.test(file.getInode());
+    if (reply.hasAttributes() && differs.test(reply.getAttributes())) {
+      Reply.Builder shown = reply.toBuilder();
+      shown.getAttributesBuilder().setLacksStores(!reply.getAttributes().getLacksStores());
+      return shown.build();
+    }
+    if (reply.hasOpened() && reply.getOpened().getAttributesList().stream().anyMatch(differs)) {
+      Reply.Builder shown = reply.toBuilder();
+      for (Attributes.Builder file : shown.getOpenedBuilder().getAttributesBuilderList()) {
+        file.setLacksStores(lacksStores.test(file.getInode()));
+      }
+      return shown.build();
+    }
+    return reply;
+  }
+
+  /** Adds those that have a name to the answer to a query for the counts of files. */
   static Reply addTo(Reply counts, Inodes inodes) {
     List<Inode> marked =
         inodes.withLostStores().stream().map(inodes::get).filter(file -> file.links > 0).toList();

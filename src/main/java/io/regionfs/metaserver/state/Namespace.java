@@ -153,7 +153,7 @@ public final class Namespace {
     }
     boolean repeatable = command.getClientId() != 0;
     if (repeatable) {
-      Reply answer = replyCache.repeated(command.getClientId(), command.getSequence());
+      Reply answer = answered(command.getClientId(), command.getSequence());
       if (answer != null) {
         return answer;
       }
@@ -190,7 +190,7 @@ public final class Namespace {
     }
     reply = FixedReplies.asOf(command.getRevision(), reply);
     if (repeatable && !(command.getOperation().hasOpenSession() && reply.getErrno() != 0)) {
-      replyCache.keep(command, reply, lastStamp);
+      replyCache.keep(command, MarkedFiles.showIn(reply, file -> false), lastStamp);
     }
     return reply;
   }
@@ -513,6 +513,12 @@ public final class Namespace {
     return inodes.find(id) instanceof Directory;
   }
 
+  /** As {@link Inode#lacksStores}; false if there is no such inode. */
+  public boolean lacksStores(long id) {
+    Inode inode = inodes.find(id);
+    return inode != null && inode.lacksStores();
+  }
+
   public boolean hasName(long id) {
     Inode inode = inodes.find(id);
     return inode != null && inode.links > 0;
@@ -615,7 +621,8 @@ public final class Namespace {
 
   /** Returns the reply to this command if it was applied before, or else null. Changes nothing. */
   public @Nullable Reply answered(long clientId, long sequence) {
-    return replyCache.repeated(clientId, sequence);
+    Reply kept = replyCache.repeated(clientId, sequence);
+    return kept == null ? null : MarkedFiles.showIn(kept, this::lacksStores);
   }
 
   /** What the last command changed; valid until the next one. */

@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 
@@ -76,6 +77,22 @@ public final class Processes {
   /** The process of a thread; 0 if there is none. */
   public static int processOf(int thread) {
     return status(Integer.toString(thread), "Tgid:").orElse(0);
+  }
+
+  /** The parent of a process; 0 if there is none. */
+  public static int parentOf(int process) {
+    return status(Integer.toString(process), "PPid:").orElse(0);
+  }
+
+  /** False if the process is certainly younger. The kernel counts in ticks of 10 ms. */
+  public static boolean mayHaveRunFor(int process, Duration time) {
+    try {
+      String seconds = Files.readString(Path.of("/proc/uptime")).split(" ", -1)[0];
+      long nowTicks = Long.parseLong(seconds.replace(".", ""));
+      return (nowTicks + 1 - startOf(process)) * 10 >= time.toMillis();
+    } catch (IOException | NumberFormatException e) {
+      return true;
+    }
   }
 
   /** The bytes of files that are present in a process's mappings. Any user may read this. */

@@ -86,7 +86,7 @@ record MountProbe(Path mountPoint) {
     }
   }
 
-  /** A line for the user; empty: no file has lost stores into its mappings. */
+  /** A line for the user; empty: no file is marked, and programs were told of all lost stores. */
   String lostStores() throws IOException {
     checkMounted();
     String top = NativeText.of(mountPoint);
@@ -94,7 +94,7 @@ record MountProbe(Path mountPoint) {
     try {
       LostStores.writeBackAll(root);
       var marked = LostStores.below(root, Exclusions.NONE);
-      return marked.isEmpty() ? "" : LostStores.text(top + "/", marked);
+      return marked.isEmpty() ? LostStores.unreported(root) : LostStores.text(top + "/", marked);
     } catch (IOException e) {
       checkMounted();
       return "whether stores into mappings were lost is not known: " + e.getMessage();

@@ -2,14 +2,24 @@ package io.regionfs.fs.pages;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 
+import io.regionfs.Region;
 import io.regionfs.testing.Polling;
 import io.regionfs.testing.Seeds;
+import io.regionfs.testing.cluster.ClusterFixture;
+import io.regionfs.testing.cluster.JsonFields;
 import io.regionfs.testing.cluster.SharedCluster;
 import io.regionfs.testing.cluster.Shell;
+import java.net.URI;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.FileSystem;
+import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -116,7 +126,7 @@ class LostStoresIT extends SharedCluster {
     Path directory = directoryWithQuota("cured" + random.nextLong());
     cluster.shell.run(storing(directory.resolve("f"), TOO_MANY_PAGES, "exit")).succeeded();
     String noCure =
-        "cat f >/dev/null; : >>f; truncate -s 8M f; truncate -s 4M f; ln f h; rm f; mv h g";
+        "cat f >/dev/null && exit 1; : >>f; truncate -s 8M f; truncate -s 4M f; ln f h; rm f; mv h g";
     cluster.shell.run("env", "-C", directory, "sh", "-ec", noCure).succeeded();
     assertThat(save(directory).err()).contains("g: it is missing");
     cluster.shell.run("env", "-C", directory, "sh", "-c", cure).succeeded();
@@ -140,6 +150,39 @@ class LostStoresIT extends SharedCluster {
     Object[] throughWritableMount = {container + "! sync f && sync f", outside};
     cluster.shell.run(Shell.words(throughWritableMount, inContainer)).succeeded();
     save(directory).succeeded();
+  }
+
+  @Test
+  void theLibraryCannotReadAMarkedFile() throws Exception {
+    String script =
+        """
+        import mmap, os, sys
+        array = mmap.mmap(os.open(sys.argv[1], os.O_RDWR), 0)
+        array[:] = b"x" * len(array)
+        """;
+    try (ClusterFixture mounts = new ClusterFixture()) {
+      Path mount = mounts.newMountPoint("host");
+      mounts.mount(mount, "-o", "nopassthrough").succeeded();
+      Path file = Files.createDirectory(mount.resolve("limited")).resolve("f");
+      mounts.regionfs("quota", "set", file.getParent(), "--bytes", "1M").succeeded();
+      mounts.shell.run("truncate", "-s", "2M", file).succeeded();
+      Object address = JsonFields.map(mounts.status(mount), "node").get("rpcAddress");
+      URI service = URI.create("regionfs://" + address);
+      try (FileSystem files =
+              FileSystems.newFileSystem(service, Map.of("secretFile", mounts.secret()));
+          FileChannel channel = FileChannel.open(files.getPath("/limited/f"));
+          Region region = Region.open(files.getPath("/limited/f"))) {
+        assertThat(channel.read(ByteBuffer.allocate(8), 0)).isEqualTo(8);
+        var _ = mounts.shell.run("/usr/bin/python3", "-c", script, file); // SIGBUS may end it
+        assertThat(mounts.shell.run("cat", file).exit()).isOne();
+        assertThatIOException().isThrownBy(() -> channel.read(ByteBuffer.allocate(8), 0));
+        assertThatIOException().isThrownBy(() -> region.getLong(0)).withMessageContaining("lost");
+        assertThatIOException().isThrownBy(() -> Files.readAllBytes(files.getPath("/limited/f")));
+        assertThat(mounts.shell.run("sync", file).exit()).isOne();
+        assertThat(channel.read(ByteBuffer.allocate(8), 0)).isEqualTo(8);
+      }
+      mounts.end(mount);
+    }
   }
 
   @Test

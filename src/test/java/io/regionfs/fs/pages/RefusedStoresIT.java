@@ -29,6 +29,8 @@ class RefusedStoresIT extends SharedCluster {
           assert outcome(pages.flush) == "EDQUOT"
       else:
           subprocess.run([first, path], stdout=subprocess.DEVNULL)
+          os.getxattr(home, "user.regionfs.write_back")
+          assert subprocess.run(["sync", path], stderr=subprocess.DEVNULL).returncode == 1
       end = time.monotonic() + 30
       while pages[:] != open(home, "rb").read():
           assert time.monotonic() < end, "the mapping keeps bytes that the file lacks"

@@ -13,10 +13,12 @@ public final class Changes {
   private long[] inodes = new long[8];
   private int count;
   private final List<Told> told = new ArrayList<>();
+  private final List<Long> toldToAll = new ArrayList<>();
 
   void clear() {
     count = 0;
     told.clear();
+    toldToAll.clear();
   }
 
   void note(long inode) {
@@ -33,6 +35,10 @@ public final class Changes {
 
   void tell(long inode, List<Integer> nodes) {
     told.add(new Told(inode, nodes));
+  }
+
+  void tellAll(long inode) {
+    toldToAll.add(inode);
   }
 
   public int count() {
@@ -61,5 +67,13 @@ public final class Changes {
    */
   public List<Told> told() {
     return told;
+  }
+
+  /**
+   * The files that {@linkplain Inode#lacksStores lack stores} from now on. Nobody knows which nodes
+   * read them, because an open under a lease outlasts that lease.
+   */
+  public List<Long> toldToAll() {
+    return toldToAll;
   }
 }

@@ -1,6 +1,7 @@
 package io.regionfs.metaserver.state.records;
 
 import com.google.protobuf.ByteString;
+import io.regionfs.meta.LossMark;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Relatime;
 import io.regionfs.meta.Revision;
@@ -296,6 +297,7 @@ public class Inode {
             .setAtHome(isAtHome())
             .setDataVersion(dataVersion)
             .setCapability(hasCapability())
+            .setLacksStores(lacksStores())
             .setNoXattrs((xattrs == null || xattrs.isEmpty()) && !StoredLayouts.isInXattrs(layout))
             .setDevice(device())
             .setSealed(hasOrigin || Seals.isSealed(this))
@@ -317,6 +319,12 @@ public class Inode {
       message.setLayout(Messages.layout(layout));
     }
     return message.build();
+  }
+
+  /** Whether the file has a mark that {@linkplain LossMark#blocksFile blocks} it. */
+  public final boolean lacksStores() {
+    ByteString mark = xattrs == null ? null : xattrs.get(Inodes.LOST_STORES);
+    return mark != null && new LossMark(mark.toStringUtf8()).blocksFile();
   }
 
   public final boolean hasCapability() {

@@ -32,7 +32,7 @@ public final class Inodes {
   /** Only attributes up to this size are shared. Larger ones are rarely equal in many inodes. */
   private static final int MAX_SHARED_BYTES = 1024;
 
-  private static final ByteString LOST_STORES = ByteString.copyFromUtf8(Metadata.LOST_STORES);
+  static final ByteString LOST_STORES = ByteString.copyFromUtf8(Metadata.LOST_STORES);
 
   private final MutationListener mutations;
   private final InodeTable table = new InodeTable();
@@ -366,6 +366,7 @@ public final class Inodes {
   public void setXattrs(Inode inode, Xattrs xattrs) {
     touch(inode);
     boolean wasCached = CachedInodes.isCached(inode);
+    boolean lackedStores = inode.lacksStores();
     if (xattrs.get(CachedInodes.CACHE) != null) {
       caches.add(inode.id);
     } else if (!caches.isEmpty()) {
@@ -381,6 +382,9 @@ public final class Inodes {
     } else {
       boolean small = xattrs.totalBytes() <= MAX_SHARED_BYTES;
       inode.xattrs = small ? sharedXattrs.of(xattrs) : xattrs;
+    }
+    if (inode.lacksStores() && !lackedStores) {
+      mutations.tellAll(inode.id);
     }
     if (wasCached && !CachedInodes.isCached(inode)) {
       newInCaches.onLeft(inode);

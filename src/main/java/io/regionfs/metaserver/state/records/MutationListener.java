@@ -110,6 +110,11 @@ public final class MutationListener {
     changes.tell(inode, nodes);
   }
 
+  /** Makes sure that all nodes hear of the change. */
+  void tellAll(long inode) {
+    changes.tellAll(inode);
+  }
+
   /** The inode gives programs privileges now, and may not have done so before. */
   void privileged(Inode inode) {
     if (inode.opens != null) {
