@@ -126,7 +126,8 @@ public final class CacheCalls {
   /** Answers from the whole copies. */
   public FileBytesList.Builder readFiles(ReadFiles ask, RpcResponder responder) {
     long before = epoch.get(); // the copies are found afterwards
-    FileBytesList.Builder reply = SmallFileReplies.answer(ask, responder, inode -> cached.useWhole(inode, ask.getHasHome()));
+    FileBytesList.Builder reply =
+        SmallFileReplies.answer(ask, responder, inode -> cached.useWhole(inode, ask.getHasHome()));
     if (ask.getWithoutBytes()
         && ask.getInodesCount() == 1
         && reply.getFilesCount() == 0

@@ -14,7 +14,6 @@ import io.regionfs.fs.inodes.SmallFiles;
 import io.regionfs.fs.pages.FetchedBytes;
 import io.regionfs.meta.LossMark;
 import io.regionfs.model.AttributeChange.Kill;
-import io.regionfs.model.Attributes;
 import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FallocateMode;

@@ -1,6 +1,5 @@
 package io.regionfs.metaserver;
 
-import io.regionfs.metaserver.state.LmdbLockFiles;
 import static io.regionfs.metaserver.term.Term.NOW;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
@@ -12,6 +11,7 @@ import io.regionfs.meta.Revision;
 import io.regionfs.metaserver.delegations.AcquisitionPolicy;
 import io.regionfs.metaserver.leases.UnloggedOpens;
 import io.regionfs.metaserver.members.ReplacedProcesses;
+import io.regionfs.metaserver.state.LmdbLockFiles;
 import io.regionfs.metaserver.state.Namespace;
 import io.regionfs.metaserver.state.QuotaEntrants;
 import io.regionfs.metaserver.state.commands.FixedReplies;

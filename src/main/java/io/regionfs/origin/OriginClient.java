@@ -202,10 +202,12 @@ public final class OriginClient implements Origins, AutoCloseable {
 
   @Override
   public void readTolerantly(InodeId file, Range range, long address, Duration waited) {
-    read(file, range, address, waited, OriginRead.newBuilder().setCached(program).setTolerant(true));
+    read(
+        file, range, address, waited, OriginRead.newBuilder().setCached(program).setTolerant(true));
   }
 
-  private void read(InodeId file, Range range, long address, Duration waited, OriginRead.Builder how) {
+  private void read(
+      InodeId file, Range range, long address, Duration waited, OriginRead.Builder how) {
     Duration limit = leftAfter(waited);
     for (int done = 0; done < range.length(); ) {
       how.setOffset(range.offset() + done).setLength(range.length() - done).setUntil(range.until());

@@ -1,14 +1,5 @@
 package io.regionfs.daemon;
 
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import io.regionfs.data.words.WordWaits;
-import io.regionfs.data.WordCondition;
-import io.regionfs.data.WordChange;
-import io.regionfs.data.WordCall;
-import java.util.OptionalLong;
-import java.util.stream.IntStream;
-import io.regionfs.simulation.Network;
 import static io.regionfs.daemon.ModelFile.CALLER;
 import static io.regionfs.daemon.ModelFile.O_RDWR;
 import static io.regionfs.daemon.ModelFile.O_TRUNC;
@@ -18,6 +9,10 @@ import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.admin.CacheMessages;
+import io.regionfs.data.WordCall;
+import io.regionfs.data.WordChange;
+import io.regionfs.data.WordCondition;
+import io.regionfs.data.words.WordWaits;
 import io.regionfs.fs.LockRequest;
 import io.regionfs.fs.LockRequest.Kind;
 import io.regionfs.fs.OpenFile;
@@ -26,6 +21,7 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.InodeId;
 import io.regionfs.model.Name;
+import io.regionfs.simulation.Network;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;
@@ -34,11 +30,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.OptionalLong;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Changes of an origin's files in a writable cache that meet races and faults. Without mounts. */
 @SuppressWarnings("NullAway.Init") // set before each test
@@ -307,7 +307,8 @@ class CopyUpTest {
         cluster.await(() -> write.isDone() || usedBytes() > copied, () -> "the copy stands still");
       }
       cluster.join(write);
-      assertThat(Duration.ofNanos(cluster.environment().nanos() - start)).isGreaterThan(Duration.ofMinutes(1));
+      assertThat(Duration.ofNanos(cluster.environment().nanos() - start))
+          .isGreaterThan(Duration.ofMinutes(1));
     }
     assertThat(commits).hasSize(1);
     assertThat(cache.read(first, "data")).isEqualTo(bytes);
@@ -419,9 +420,15 @@ class CopyUpTest {
     Stream.of("data.mdb", "lock.mdb", "alone-lock")
         .forEach(name -> TestCache.write(origin.resolve(name), 10, 1));
     byte[] bytes = importData(10);
-    Runnable openLock = () -> first.files().open(cache.inode(first, "lock.mdb"), O_RDWR, CALLER).close();
+    Runnable openLock =
+        () -> first.files().open(cache.inode(first, "lock.mdb"), O_RDWR, CALLER).close();
     Runnable createLock =
-        () -> first.files().create(cache.top, Name.of("data-lock"), 0644, O_RDWR, CALLER).file().close();
+        () ->
+            first
+                .files()
+                .create(cache.top, Name.of("data-lock"), 0644, O_RDWR, CALLER)
+                .file()
+                .close();
 
     assertFails(Errno.EROFS, openLock);
     assertFails(Errno.EROFS, createLock);

@@ -50,7 +50,9 @@ final class LogCapture extends TurboFilter implements AutoCloseable {
     }
     Throwable thrown = cause != null ? cause : message.getThrowable();
     boolean ofDeadProcess = thrown instanceof Scheduler.Killed; // a real one would log nothing
-    if (level.equals(Level.ERROR) && !ofDeadProcess && allowed.stream().noneMatch(message.getMessage()::contains)) {
+    if (level.equals(Level.ERROR)
+        && !ofDeadProcess
+        && allowed.stream().noneMatch(message.getMessage()::contains)) {
       scheduler.story.fail(thrown != null ? thrown : new AssertionError(message.getMessage()));
     }
     return FilterReply.DENY;

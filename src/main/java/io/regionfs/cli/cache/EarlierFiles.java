@@ -1,7 +1,7 @@
 package io.regionfs.cli.cache;
 
-import io.regionfs.archive.Audience;
 import io.regionfs.admin.CommandException;
+import io.regionfs.archive.Audience;
 import io.regionfs.archive.Caches;
 import io.regionfs.archive.ChangeTimes;
 import io.regionfs.cli.lookup.MountedPath;

@@ -1,6 +1,5 @@
 package io.regionfs.cli.sync;
 
-import io.regionfs.admin.CommandException;
 import io.regionfs.cli.options.WrongUsage;
 import io.regionfs.cli.output.ExitCodes;
 import java.nio.file.Path;

@@ -1,6 +1,5 @@
 package io.regionfs.data.parts;
 
-import io.regionfs.model.StaleLayoutException;
 import io.regionfs.data.HostSurvey;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
@@ -16,6 +15,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.model.Layout;
 import io.regionfs.model.NodeId;
 import io.regionfs.model.ReplicaSet;
+import io.regionfs.model.StaleLayoutException;
 import io.regionfs.placement.Placer;
 import io.regionfs.posix.KernelPage;
 import io.regionfs.proto.RoomNeed;
@@ -215,7 +215,9 @@ final class FirstParts implements AutoCloseable {
     hosts.forEach(host -> onHost(() -> step.accept(replicas.get(host))));
   }
 
-  /** The caller has to tell the failure of a host, which another attempt cures, from the origin's. */
+  /**
+   * The caller has to tell the failure of a host, which another attempt cures, from the origin's.
+   */
   private static void onHost(Runnable step) {
     try {
       step.run();

@@ -1,10 +1,10 @@
 package io.regionfs.data.remote;
 
-import io.regionfs.model.Attributes;
 import io.regionfs.data.SmallRead;
 import io.regionfs.data.homes.HomeClient;
 import io.regionfs.data.homes.HomeConnection;
 import io.regionfs.data.homes.Homes;
+import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;

@@ -9,7 +9,6 @@ import io.regionfs.model.Attributes;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
-import io.regionfs.model.StaleLayoutException;
 import io.regionfs.threads.Environment;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;

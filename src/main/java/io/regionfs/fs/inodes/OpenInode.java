@@ -120,7 +120,14 @@ public final class OpenInode {
     this.copyUps = copyUps;
     this.region =
         new OpenRegion(
-            environment, id, metadata, regions, policy, copyUps, lock.newCondition(), this::regionIfWritten);
+            environment,
+            id,
+            metadata,
+            regions,
+            policy,
+            copyUps,
+            lock.newCondition(),
+            this::regionIfWritten);
     this.atService = new ServiceOpenState(id, metadata, region, privileges, ending);
   }
 

@@ -1,7 +1,7 @@
 package io.regionfs.fs.inodes;
 
-import io.regionfs.data.Region;
 import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.data.Region;
 import io.regionfs.data.Regions;
 import io.regionfs.fs.pages.InodePages;
 import io.regionfs.fs.pages.TwinEvictor;

@@ -1,6 +1,5 @@
 package io.regionfs.fs.inodes;
 
-import io.regionfs.model.Attributes;
 import io.regionfs.data.Region;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.Errno;

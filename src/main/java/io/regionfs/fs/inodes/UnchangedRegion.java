@@ -1,7 +1,5 @@
 package io.regionfs.fs.inodes;
 
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.Queue;
 import io.regionfs.data.ReadOnlyRegion;
 import io.regionfs.data.ReadSink;
 import io.regionfs.data.Region;
@@ -17,8 +15,8 @@ import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.OptionalLong;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;

@@ -1,7 +1,6 @@
 package io.regionfs.fuse.handlers;
 
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.InodeId;
 import io.regionfs.posix.processes.Processes;
 import io.regionfs.posix.processes.SharedMappings;
 import io.regionfs.threads.SystemEnvironment;

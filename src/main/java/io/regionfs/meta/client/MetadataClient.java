@@ -1,6 +1,5 @@
 package io.regionfs.meta.client;
 
-import io.regionfs.proto.CopiedBytes;
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.AllowanceService;
 import io.regionfs.meta.ClusterNode;
@@ -31,6 +30,7 @@ import io.regionfs.model.RegionStat;
 import io.regionfs.model.RequestProgress;
 import io.regionfs.proto.BlockedPaths;
 import io.regionfs.proto.ChangeCache;
+import io.regionfs.proto.CopiedBytes;
 import io.regionfs.proto.CopyUp;
 import io.regionfs.proto.DeadInodesQuery;
 import io.regionfs.proto.Delegated;

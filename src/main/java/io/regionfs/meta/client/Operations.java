@@ -1,7 +1,5 @@
 package io.regionfs.meta.client;
 
-import io.regionfs.proto.CopyUp;
-import io.regionfs.proto.CopiedBytes;
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Metadata.Closing;
@@ -15,6 +13,8 @@ import io.regionfs.model.RegionStat;
 import io.regionfs.proto.ChangeLayout;
 import io.regionfs.proto.Close;
 import io.regionfs.proto.CloseFiles;
+import io.regionfs.proto.CopiedBytes;
+import io.regionfs.proto.CopyUp;
 import io.regionfs.proto.Dropped;
 import io.regionfs.proto.ExportFile;
 import io.regionfs.proto.Link;

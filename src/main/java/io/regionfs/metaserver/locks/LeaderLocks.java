@@ -158,7 +158,9 @@ public final class LeaderLocks {
   private static boolean isValid(int node, LockReport report) {
     for (List<FileLock> locks : List.of(report.getHeldList(), report.getRequestsList())) {
       for (FileLock lock : locks) {
-        if (lock.getNode() != node || lock.getFirst() < Lock.BEFORE_FIRST_BYTE || lock.getFirst() > lock.getLast()) {
+        if (lock.getNode() != node
+            || lock.getFirst() < Lock.BEFORE_FIRST_BYTE
+            || lock.getFirst() > lock.getLast()) {
           return false;
         }
       }

@@ -1,6 +1,5 @@
 package io.regionfs.metaserver.state;
 
-import io.regionfs.proto.CopyUp;
 import io.regionfs.meta.Description;
 import io.regionfs.metaserver.state.commands.Footprint;
 import io.regionfs.metaserver.state.commands.QuotaCommands;
@@ -9,6 +8,7 @@ import io.regionfs.metaserver.state.records.Inodes;
 import io.regionfs.metaserver.state.records.Quota;
 import io.regionfs.metaserver.state.records.Quota.Use;
 import io.regionfs.metaserver.state.records.RefusedException;
+import io.regionfs.proto.CopyUp;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.RequestAllowance;

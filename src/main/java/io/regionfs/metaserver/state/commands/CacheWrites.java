@@ -1,10 +1,10 @@
 package io.regionfs.metaserver.state.commands;
 
-import io.regionfs.meta.Metadata;
 import com.google.protobuf.ByteString;
 import io.regionfs.meta.Description;
 import io.regionfs.meta.Description.ChangedName;
 import io.regionfs.meta.Description.Trait;
+import io.regionfs.meta.Metadata;
 import io.regionfs.meta.Revision;
 import io.regionfs.metaserver.state.records.Acl;
 import io.regionfs.metaserver.state.records.CachedInodes;
@@ -15,13 +15,10 @@ import io.regionfs.metaserver.state.records.Inode;
 import io.regionfs.metaserver.state.records.Inodes;
 import io.regionfs.metaserver.state.records.RefusedException;
 import io.regionfs.metaserver.state.records.Stamp;
-import io.regionfs.metaserver.state.records.Xattrs;
 import io.regionfs.model.Errno;
-import io.regionfs.proto.CopyUp;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.OriginRecord;
-import io.regionfs.proto.Reply;
 import io.regionfs.proto.SetAttributes;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -56,7 +53,8 @@ public final class CacheWrites {
     Description command = Description.of(operation);
     boolean inPlace = now.revision() >= Revision.COPIES_UP_IN_PLACE;
     if (!command.is(Trait.WRITES)
-        || (inPlace && operation.hasChangeLayout()) // ends an attempt to copy, also in a removed cache
+        || (inPlace
+            && operation.hasChangeLayout()) // ends an attempt to copy, also in a removed cache
         || (command.makesInode() && inodes.entry(command.names().get(0)) != null)) {
       return null;
     }

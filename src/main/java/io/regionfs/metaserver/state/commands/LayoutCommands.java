@@ -1,9 +1,9 @@
 package io.regionfs.metaserver.state.commands;
 
-import io.regionfs.metaserver.state.records.CachedInodes;
 import io.regionfs.meta.FileLayouts;
 import io.regionfs.meta.Messages;
 import io.regionfs.metaserver.state.commands.OldEntries.Ability;
+import io.regionfs.metaserver.state.records.CachedInodes;
 import io.regionfs.metaserver.state.records.Inode;
 import io.regionfs.metaserver.state.records.Inodes;
 import io.regionfs.metaserver.state.records.Nodes;
@@ -161,7 +161,8 @@ public final class LayoutCommands {
 
   /** The refusal of a change that has expected another version. */
   static Reply stale(Inode file, long expected) {
-    String detail = "the file's layout has version " + file.layout().version() + ", not " + expected;
+    String detail =
+        "the file's layout has version " + file.layout().version() + ", not " + expected;
     return FixedReplies.refusal(Errno.ESTALE, detail).toBuilder()
         .setCurrentLayout(Messages.layout(file.layout()))
         .build();

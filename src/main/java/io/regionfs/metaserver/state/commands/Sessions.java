@@ -1,8 +1,8 @@
 package io.regionfs.metaserver.state.commands;
 
-import io.regionfs.metaserver.state.records.CachedInodes;
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Revision;
+import io.regionfs.metaserver.state.records.CachedInodes;
 import io.regionfs.metaserver.state.records.Inode;
 import io.regionfs.metaserver.state.records.Inodes;
 import io.regionfs.metaserver.state.records.Nodes;
