@@ -9,6 +9,7 @@ import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.admin.CacheMessages;
+import io.regionfs.data.TransferBuffer;
 import io.regionfs.data.WordCall;
 import io.regionfs.data.WordChange;
 import io.regionfs.data.WordCondition;
@@ -255,6 +256,24 @@ class CopyUpTest {
       assertThat(TestCache.read(first, file)).isEqualTo(bytes);
     }
     assertThat(data(second).hasOrigin()).isTrue();
+  }
+
+  @Test
+  void aWriteBackWithoutRoomForTheCopyFailsAllReadsUntilASyncReportsIt() {
+    byte[] bytes = importData(40 * MIB);
+
+    try (OpenFile reader = openToWrite(second);
+        OpenFile mapped = openToWrite(first);
+        TransferBuffer page = first.files().newBuffer(1)) {
+      mapped.noteMapped();
+      assertFails(Errno.ENOSPC, () -> mapped.writePages(0, page, 0, 1));
+
+      assertFails(Errno.EIO, () -> TestCache.read(first, mapped));
+      assertFails(Errno.EIO, () -> TestCache.read(second, reader));
+      assertFails(Errno.EIO, () -> cache.read(second, "data"));
+      assertFails(Errno.ENOSPC, () -> mapped.fsync(false));
+      assertThat(TestCache.read(second, reader)).isEqualTo(bytes);
+    }
   }
 
   @Test
