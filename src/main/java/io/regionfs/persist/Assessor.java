@@ -18,6 +18,7 @@ final class Assessor {
   private Baseline baseline = Baseline.NONE;
   private boolean hadLarge;
   private Instant unrestSince = Instant.MAX;
+  private Instant lastWhileRunning = Instant.MIN;
   private volatile JobState job = JobState.RUNNING;
   private volatile Instant ended = Instant.MAX;
 
@@ -75,6 +76,7 @@ final class Assessor {
   Verdict look(Collection<FileStatus> names, Map<String, Instant> missing, Instant at, long next) {
     JobState state = at.isBefore(ended) ? JobState.RUNNING : job;
     Instant now = Activity.earlier(at, ended);
+    lastWhileRunning = state == JobState.RUNNING ? now : lastWhileRunning;
     activity.look(names, missing, now);
     Changes changes = markLogsAndCompare();
     if (newestTurnsOutToHaveBeenAtRest(changes)) {
@@ -83,7 +85,8 @@ final class Assessor {
       changes = markLogsAndCompare();
     }
     SaveRules rules =
-        new SaveRules(changes, new SaveRules.Look(state, now, missing), saves.skips());
+        new SaveRules(
+            changes, new SaveRules.Look(state, now, lastWhileRunning, missing), saves.skips());
     unrestSince = rules.isDirectoryAtRest() ? Instant.MAX : Activity.earlier(unrestSince, now);
     return new Verdict(
         assessment(rules, now, next),

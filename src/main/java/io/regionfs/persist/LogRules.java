@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 
 /** Tells logs, databases and buffers, which never come to rest, from the files of a slow save. */
 final class LogRules {
-  private static final Duration LONGEST_SAVE = Duration.ofMinutes(15);
+  static final Duration LONGEST_SAVE = Duration.ofMinutes(15);
 
   private final QuietRule quiet;
   private final Baseline baseline;

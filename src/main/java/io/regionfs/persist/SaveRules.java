@@ -9,6 +9,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -24,9 +25,10 @@ final class SaveRules {
   private final List<Seen> notAtRest;
 
   /**
+   * @param lastWhileRunning the time of the last look at which the job ran
    * @param missing the files that cannot be read, and since when
    */
-  record Look(JobState job, Instant now, Map<String, Instant> missing) {
+  record Look(JobState job, Instant now, Instant lastWhileRunning, Map<String, Instant> missing) {
     boolean jobRuns() {
       return job == JobState.RUNNING;
     }
@@ -86,7 +88,15 @@ final class SaveRules {
   }
 
   private boolean hasLastChangedBeforeTheLastMarker(Seen file) {
-    return file.hasEndedBy(changes.lastMarked());
+    return file.hasEndedBy(changes.lastMarked()) && !mayHaveBeenOpenUntilTheEnd(file);
+  }
+
+  /**
+   * A file that is open just after a marker is a slower rank's, unless its close is only reported
+   * late. Only the next look at the running job tells that, because a kill closes the file too.
+   */
+  private boolean mayHaveBeenOpenUntilTheEnd(Seen file) {
+    return file.active.isAfter(changes.lastMarked()) && file.active.equals(look.lastWhileRunning);
   }
 
   private boolean hasLastChangedAtLeastTheQuietTimeAgo(Seen file) {
@@ -180,7 +190,7 @@ final class SaveRules {
 
   /**
    * A state is refused if it lacks a part of the newest checkpoint, of the newest marked one, or of
-   * the newest unmarked one that has taken the place of a removed one.
+   * the newest unmarked one that has taken the place of a stored one, wholly or in part.
    */
   Optional<String> missingPartOfTheNewestCheckpoint() {
     if (look.missing.isEmpty() && changes.activity.blocked.isEmpty()) {
@@ -188,7 +198,11 @@ final class SaveRules {
     }
     List<Seen> saved = only(changes.counted, file -> file.isLarge || !file.isOpen);
     List<Seen> marked = only(saved, file -> !file.changed.isAfter(changes.lastMarked()));
-    return Stream.of(saved, marked, unmarkedSuccessorsOfRemovedFiles(saved))
+    return Stream.of(
+            saved,
+            marked,
+            unmarkedSuccessorsOfRemovedFiles(saved),
+            unmarkedSuccessorsBeforeAnOverwrite(saved))
         .filter(files -> !files.isEmpty())
         .flatMap(files -> new Checkpoint(files, changes).unreadableParts(look.missing))
         .findFirst()
@@ -201,6 +215,30 @@ final class SaveRules {
   private List<Seen> unmarkedSuccessorsOfRemovedFiles(List<Seen> saved) {
     var removed = only(changes.replaced, old -> !changes.activity.seen.containsKey(old.name()));
     return changes.hasNewMarker() ? List.of() : only(saved, file -> succeeds(file.name, removed));
+  }
+
+  /**
+   * Some jobs overwrite a file, such as their optimizer's, a while after each numbered checkpoint.
+   * Without the new checkpoint, the stored one would stand beside a file of a later step.
+   */
+  private List<Seen> unmarkedSuccessorsBeforeAnOverwrite(List<Seen> saved) {
+    if (changes.hasNewMarker()) {
+      return List.of();
+    }
+    Set<String> replaced = Lists.setOf(changes.replaced, Manifest.Entry::name);
+    List<Seen> overwritten = only(changes.fresh, file -> replaced.contains(file.name));
+    return only(
+        saved,
+        file ->
+            overwritten.stream().anyMatch(later -> mayEndTheSaveOf(file, later))
+                && succeeds(file.name, changes.baseline.files()));
+  }
+
+  /** A file that begins after a loss, or much later, is a new save. So passes go on then. */
+  private boolean mayEndTheSaveOf(Seen file, Seen later) {
+    return later.began.isAfter(file.changed)
+        && later.began.isBefore(look.missing.getOrDefault(file.name, Instant.MAX))
+        && later.changed.isBefore(file.changed.plus(LogRules.LONGEST_SAVE));
   }
 
   private boolean succeeds(String name, List<Manifest.Entry> stored) {

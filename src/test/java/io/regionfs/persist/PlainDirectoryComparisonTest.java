@@ -20,6 +20,7 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.function.Predicate;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
@@ -45,12 +46,25 @@ class PlainDirectoryComparisonTest {
   void eachStartFindsWhatAPlainDirectoryHadAndMakesItsProgress(Layout layout) throws IOException {
     long first = Seeds.choose();
     long count = Integer.getInteger("regionfs.seeds", Rounds.of(1, 3, 100));
+    for (long seed = first; seed < first + count; seed++) {
+      compare(layout, seed);
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "LIGHTNING, 118", // a lost checkpoint, after which the job has overwritten a stored file
+    "DEEPSPEED, 152" // a kill just after the tracker file, before the last rank has finished
+  })
+  void rareEndsFindWhatAPlainDirectoryHad(Layout layout, long seed) throws IOException {
+    compare(layout, seed);
+  }
+
+  private static void compare(Layout layout, long seed) throws IOException {
     try (Workers workers = new Workers()) {
-      for (long seed = first; seed < first + count; seed++) {
-        Trial trial = new Trial(layout, seed, workers);
-        for (int run = 0; run < RUNS; run++) {
-          trial.run();
-        }
+      Trial trial = new Trial(layout, seed, workers);
+      for (int run = 0; run < RUNS; run++) {
+        trial.run();
       }
     }
   }

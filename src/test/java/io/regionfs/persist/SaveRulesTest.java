@@ -12,9 +12,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * One story for each rule. Its words are NAME for a large file, NAME. for a small one, NAME+ for
- * one that stays open, NAME< for one that is shorter than before, NAME: for one of 100 KiB, -NAME
- * for a removal, !NAME for a loss, ?NAME for a directory that answers EIO, a number for so many
- * seconds, and ~NUMBER for seconds without a look.
+ * one that stays open, NAME< for one that is shorter than before, NAME: for one of 100 KiB, NAME=
+ * for a close, -NAME for a removal, !NAME for a loss, ?NAME for a directory that answers EIO, a
+ * number for so many seconds, "look" for half a second, and ~NUMBER for seconds without a look.
  */
 class SaveRulesTest {
   @ParameterizedTest
@@ -70,6 +70,12 @@ class SaveRulesTest {
           m | a m. pass 9 b-1+ b-0 m. 9 KILLED                    | a m
           m | a m. pass 2/b+ 2/c/a m. 9 KILLED                    | a m
           m | pass 1/a 1/m. pass 1 b+ 9 KILLED                    | 1/a 1/m
+          # A slower rank after the marker, and a close that is reported late
+          m | 1/a m. pass 2/a 2/b+ m. look KILLED                 | 1/a m
+          m | a m. pass c b+ m. look KILLED                       | a m
+          m | 1/a m. pass 2/a 2/b+ m. look 2/b= look KILLED       | 1/a 2/a 2/b m
+          m | 1/a m. pass 2/a+ look 2/a m. KILLED                 | 1/a 2/a m
+          m | 1/a m. pass 2/a 2/b+ m. look WARNED                 | 1/a 2/a 2/b m
           # Rule 3
           m | 9/a 9/m. pass 10/a 2000 SUCCEEDED                   | 9/a 9/m
           m | 1/a 1/m. pass 2/a 2/m. 3/a+ KILLED                  | 1/a 1/m 2/a 2/m
@@ -107,6 +113,12 @@ class SaveRulesTest {
           m | a m. pass b. c m. !b pass                           | a m
           ''| c1 9 pass c2 -c1 9 ema !c2 9 pass                   | c1
           ''| c1 9 pass c2 -c1 9 !c2 c3 9 ema 9 pass              | c3 ema
+          ''| c1 ema 9 pass x. c2 9 ema 1 !c2 SUCCEEDED           | c1 ema
+          ''| c1 ema 9 pass x. c2 9 ema 1 !c2 9 pass              | c1 ema
+          ''| 1/a ema 9 pass x. 2/a 9 ema 1 !2/a 9 pass           | 1/a ema
+          ''| c1 ema 9 pass c2 9 ema 1 !c2 9 c3 9 ema 9 pass      | c1 c3 ema
+          ''| c1 ema 9 pass x. c2 1000 ema 1 !c2 9 pass           | c1 ema x
+          ''| d0 a 9 pass x. d1 9 a 1 !d1 9 pass 9 a 9 pass       | a d0 x
           ''| 1/a 9 pass 2/a 2/b 9 eval !2/b 9 SUCCEEDED          | 1/a eval
           ''| pass 1/a 2/rng. 2/a 9 eval !2/rng 9 pass            | 1/a eval
           ''| 1/a 9 pass 2/a 2/b 9 eval !2/b 9 pass 3/a 9 pass    | 1/a 2/a 3/a eval
@@ -151,9 +163,13 @@ class SaveRulesTest {
   }
 
   private static void tell(String word, ModelRuns runs) throws IOException {
-    String name = word.replaceAll("^[-!?]|[.+<:]$", "");
+    String name = word.replaceAll("^[-!?]|[.+<:=]$", "");
     if (word.equals("pass")) {
       runs.pass();
+    } else if (word.equals("look")) {
+      runs.look();
+    } else if (word.endsWith("=")) {
+      runs.directory.get(name).isOpen = false;
     } else if (word.equals("restart")) {
       runs.restart();
     } else if (word.matches("[A-Z]+")) {
