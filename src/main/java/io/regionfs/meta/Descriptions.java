@@ -204,9 +204,18 @@ final class Descriptions {
   private static Description changeCache(ChangeCache change, Description it) {
     List<CacheEntry> entries = change.getEntriesList();
     boolean onlyRemoves = entries.stream().allMatch(entry -> entry.getTypeValue() == 0);
-    return it.about(change.getDirectory())
-        .endangers(entries.stream().map(CacheEntry::getReplaces).filter(id -> id != 0).toList())
-        .withIf(onlyRemoves, USES_RESERVE);
+    Description command =
+        it.about(change.getDirectory())
+            .endangers(entries.stream().map(CacheEntry::getReplaces).filter(id -> id != 0).toList())
+            .withIf(onlyRemoves, USES_RESERVE);
+    return change.getHides() ? command.needs(Descriptions::mayHide) : command;
+  }
+
+  private static void mayHide(PermissionRules rules, Operation op) {
+    InodeId directory = new InodeId(op.getChangeCache().getDirectory());
+    op.getChangeCache()
+        .getEntriesList()
+        .forEach(one -> rules.remove(directory, name(one.getName())));
   }
 
   private static Description copyUp(CopyUp copyUp, Description it) {

@@ -162,6 +162,12 @@ public interface Metadata extends AutoCloseable {
   List<HiddenName> hiddenNames(InodeId directory, int known);
 
   /**
+   * Removes those of the names that lead to an origin's files and symlinks, many in one command.
+   * EROFS outside of a writable cache, and EOPNOTSUPP during an upgrade.
+   */
+  void hideNames(InodeId directory, List<Name> names);
+
+  /**
    * @param version the change time at the origin of what the name showed, in nanoseconds
    */
   record HiddenName(String name, long version) {}

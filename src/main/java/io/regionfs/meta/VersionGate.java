@@ -24,7 +24,9 @@ public final class VersionGate {
 
   /** What this release has added. The next release deletes these rows. */
   static final List<Row> TABLE =
-      List.of(new Row(11, COPY_UP, Until.REFUSED, "a change of an origin's file in a cache"));
+      List.of(
+          new Row(11, COPY_UP, Until.REFUSED, "a change of an origin's file in a cache"),
+          new Row(11, "ChangeCache.hides", Until.REFUSED, "a batch of removals in a cache"));
 
   /** The last {@link Revision} that the previous release knows. */
   private static final int PREVIOUS_REVISION = Revision.FENCES_LAPSED_WRITES;

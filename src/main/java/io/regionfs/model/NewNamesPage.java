@@ -22,6 +22,12 @@ public record NewNamesPage(List<Entry> entries, long next) {
   public static final String HIDDEN_ATTRIBUTE = "user.regionfs.hidden.";
 
   /**
+   * The owner of a directory sets this attribute to remove many of the origin's files and symlinks
+   * at once. Slashes separate the names. Other names among them are ignored.
+   */
+  public static final String HIDE_ATTRIBUTE = "user.regionfs.hide";
+
+  /**
    * With a time in milliseconds, names the attribute that counts the origins' files below a
    * directory that have changed since then.
    */

@@ -14,6 +14,7 @@ import io.regionfs.model.Errno;
 import io.regionfs.model.FileType;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.NewNamesPage;
 import io.regionfs.model.NodeId;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -200,6 +201,10 @@ public final class ExtendedAttributes {
   }
 
   public void set(InodeId inode, byte[] name, byte[] value, int flags, Caller caller) {
+    if (text(name).equals(NewNamesPage.HIDE_ATTRIBUTE)) {
+      new WritableCacheAttributes(metadata).hide(inode, value, caller);
+      return;
+    }
     switch (plain(text(name))) {
       case REFRESH -> refresh.accept(inode);
       case LIFETIME -> exports.setLifetime(inode, value, caller);

@@ -2,9 +2,11 @@ package io.regionfs.fs.xattrs;
 
 import io.regionfs.meta.Messages;
 import io.regionfs.meta.Metadata;
+import io.regionfs.model.Caller;
 import io.regionfs.model.Errno;
 import io.regionfs.model.FsException;
 import io.regionfs.model.InodeId;
+import io.regionfs.model.Name;
 import io.regionfs.model.NewNamesPage;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
@@ -44,6 +46,22 @@ record WritableCacheAttributes(Metadata metadata) {
     return name.startsWith(NewNamesPage.ATTRIBUTE)
         ? newNames(directory, number).encoded()
         : hiddenNames(directory, (int) Math.min(number, Integer.MAX_VALUE)).encoded();
+  }
+
+  /**
+   * See {@link NewNamesPage#HIDE_ATTRIBUTE}. The kernel has checked the permission to write, but
+   * not that to search. An owner can give itself both.
+   */
+  void hide(InodeId directory, byte[] value, Caller caller) {
+    if (caller.uid() != 0 && caller.uid() != metadata.attributes(directory).uid()) {
+      throw new FsException(
+          Errno.EPERM, "only the directory's owner may remove many names at once");
+    }
+    metadata.hideNames(
+        directory,
+        Stream.of(new String(value, StandardCharsets.ISO_8859_1).split("/", -1))
+            .map(name -> Name.of(name.getBytes(StandardCharsets.ISO_8859_1)))
+            .toList());
   }
 
   private static FsException absent() {

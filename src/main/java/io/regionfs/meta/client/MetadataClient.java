@@ -1,6 +1,7 @@
 package io.regionfs.meta.client;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.CodedOutputStream;
 import io.regionfs.meta.AllowanceService;
 import io.regionfs.meta.ClusterNode;
 import io.regionfs.meta.DelegatedDirectories;
@@ -29,6 +30,7 @@ import io.regionfs.model.NodeId;
 import io.regionfs.model.RegionStat;
 import io.regionfs.model.RequestProgress;
 import io.regionfs.proto.BlockedPaths;
+import io.regionfs.proto.CacheEntry;
 import io.regionfs.proto.ChangeCache;
 import io.regionfs.proto.CopiedBytes;
 import io.regionfs.proto.CopyUp;
@@ -824,6 +826,39 @@ public final class MetadataClient implements Metadata {
   /** Changes the tree of a cache. Returns the subdirectories among the entries. */
   public List<DirectoryEntry> changeCache(ChangeCache.Builder change) {
     return commands.send(Operation.newBuilder().setChangeCache(change)).getPage().getEntriesList();
+  }
+
+  /** The service recalls the directory from this node too, because its kernel has the names. */
+  @Override
+  public void hideNames(InodeId directory, List<Name> names) {
+    var change = ChangeCache.newBuilder().setDirectory(directory.value()).setHides(true);
+    int bytes = 0;
+    for (Name name : names) {
+      InodeId inode;
+      try {
+        inode = queries.lookup(directory, name).inode();
+      } catch (FsException e) {
+        if (e.errno() != Errno.ENOENT) {
+          throw e;
+        }
+        continue;
+      }
+      CacheEntry entry =
+          CacheEntry.newBuilder()
+              .setName(ByteString.copyFrom(name.bytes()))
+              .setReplaces(inode.value())
+              .build();
+      bytes += CodedOutputStream.computeMessageSize(ChangeCache.ENTRIES_FIELD_NUMBER, entry);
+      change.addEntries(entry);
+      if (bytes >= LISTED_BYTES) {
+        var _ = changeCache(change.clone());
+        change.clearEntries();
+        bytes = 0;
+      }
+    }
+    if (bytes > 0) {
+      var _ = changeCache(change);
+    }
   }
 
   /** Visits the removed files whose memory this node may still hold. */

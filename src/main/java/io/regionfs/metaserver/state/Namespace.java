@@ -278,7 +278,10 @@ public final class Namespace {
       case SET_QUOTA -> quotas.set(operation.getSetQuota());
       case REPAIR_QUOTAS -> QuotaCheck.run(inodes, true);
       case REQUEST_ALLOWANCE -> allowances.request(operation.getRequestAllowance());
-      case CHANGE_CACHE -> caches.change(operation.getChangeCache(), newInode, now);
+      case CHANGE_CACHE ->
+          operation.getChangeCache().getHides()
+              ? cacheWrites.hide(operation.getChangeCache(), now)
+              : caches.change(operation.getChangeCache(), newInode, now);
       case COPY_UP -> copyUps.apply(operation.getCopyUp(), now);
       case SALVAGE ->
           new SalvageCommand(inodes, names, this::applyAsStamped).run(operation.getSalvage(), now);

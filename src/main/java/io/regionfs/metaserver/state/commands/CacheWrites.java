@@ -16,9 +16,12 @@ import io.regionfs.metaserver.state.records.Inodes;
 import io.regionfs.metaserver.state.records.RefusedException;
 import io.regionfs.metaserver.state.records.Stamp;
 import io.regionfs.model.Errno;
+import io.regionfs.proto.CacheEntry;
+import io.regionfs.proto.ChangeCache;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.OriginRecord;
+import io.regionfs.proto.Reply;
 import io.regionfs.proto.SetAttributes;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -96,6 +99,29 @@ public final class CacheWrites {
       ByteString changed = place.toBuilder().clearShowsOriginTime().build().toByteString();
       CacheCommands.put(inodes, directory, CachedInodes.ORIGIN, changed);
     }
+  }
+
+  /** Removes imported files and symlinks, as a command for each of them would. */
+  public Reply hide(ChangeCache change, Stamp now) {
+    Directory directory = inodes.directory(change.getDirectory());
+    if (!CachedInodes.isCached(directory) || !CachedInodes.isInWritableCache(inodes, directory)) {
+      throw readOnly();
+    }
+    for (CacheEntry wanted : change.getEntriesList()) {
+      Entry entry = directory.find(wanted.getName());
+      if (entry == null || entry.inode != wanted.getReplaces()) {
+        continue;
+      }
+      Inode inode = inodes.of(entry);
+      if (!inode.isDirectory() && CachedInodes.isImported(inode)) {
+        Hiding hiding = new Hiding(directory, List.of(entry.name()), inode.btime());
+        inodes.strike(directory, entry);
+        directory.modified(now);
+        var _ = inodes.unlinked(inode, directory, now);
+        apply(hiding);
+      }
+    }
+    return FixedReplies.DONE;
   }
 
   private @Nullable Hiding checkNames(Description command, boolean allowed) {
