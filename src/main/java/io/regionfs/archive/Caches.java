@@ -9,10 +9,11 @@ import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
-import org.jspecify.annotations.Nullable;
 
 /**
  * What a copy of a tree needs to know about the caches in it. It takes what programs have made in a
@@ -32,6 +33,9 @@ public final class Caches {
    * origin's, separated by slashes. It may have {@link NewNamesPage#OWN_RIGHTS}.
    */
   static final String HIDDEN = "user.regionfs.hidden";
+
+  /** The kernel's limit for the value of an attribute. */
+  private static final int MOST_VALUE_BYTES = 64 << 10;
 
   private Caches() {}
 
@@ -83,35 +87,119 @@ public final class Caches {
   }
 
   private static boolean removeEntries(int parent, String name) throws SystemCallException {
+    hide(parent, name, entries(parent, name));
+    return entries(parent, name).isEmpty();
+  }
+
+  private static List<String> entries(int parent, String name) throws SystemCallException {
     int directory =
         FilesAt.open(parent, name, LibC.O_RDONLY | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW, 0);
     try {
-      boolean isEmpty = true;
-      for (FilesAt.Entry entry : FilesAt.list(directory)) {
-        isEmpty &= removeOfOrigin(directory, entry.name());
-      }
-      return isEmpty;
+      return FilesAt.list(directory).stream().map(FilesAt.Entry::name).toList();
     } finally {
       LibC.INSTANCE.close(directory);
     }
   }
 
-  /**
-   * The value of {@link #HIDDEN} for a directory; null if it needs none. A name that leads to a
-   * program's file is left out: a load replaces the origin's with that file, and shows the origin's
-   * if the copy lacks the file.
-   */
-  static byte @Nullable [] hiddenNames(int parent, String name) throws SystemCallException {
-    List<FilesAt.Entry> hidden = pages(parent, name, NewNamesPage.HIDDEN_ATTRIBUTE);
-    if (hidden.isEmpty()) {
-      return null;
+  /** As {@link #removeOfOrigin}, for these entries of a cache's directory. */
+  public static void hide(int parent, String name, Collection<String> names)
+      throws SystemCallException {
+    int directory = openPath(parent, name);
+    try {
+      for (String left : hideFiles(directory, names.stream().filter(Caches::isEntry).toList())) {
+        var _ = removeOfOrigin(directory, left);
+      }
+    } finally {
+      LibC.INSTANCE.close(directory);
     }
+  }
+
+  private static boolean isEntry(String name) {
+    return !List.of("", ".", "..").contains(name);
+  }
+
+  /**
+   * Removes the origin's files and symlinks with a few commands of the metadata service. Returns
+   * the names that are not hidden afterwards.
+   */
+  private static Set<String> hideFiles(int directory, List<String> names)
+      throws SystemCallException {
+    Set<String> left = new TreeSet<>(names);
+    try {
+      int bytes = 0;
+      int first = 0;
+      for (int next = 0; next < names.size(); next++) {
+        bytes += names.get(next).length() + 1;
+        if (next + 1 == names.size() || bytes + names.get(next + 1).length() > MOST_VALUE_BYTES) {
+          byte[] batch = joined(names.subList(first, next + 1));
+          FilesAt.setXattr(directory, ".", NewNamesPage.HIDE_ATTRIBUTE, batch);
+          first = next + 1;
+          bytes = 0;
+        }
+      }
+    } catch (SystemCallException e) {
+      return left; // as during an upgrade, or for another user's directory: unlink(2) decides
+    }
+    if (!left.isEmpty()) {
+      pages(directory, ".", NewNamesPage.HIDDEN_ATTRIBUTE).forEach(one -> left.remove(one.name()));
+    }
+    return left;
+  }
+
+  /** The caller closes the result, which serves only as the start of paths. */
+  static int openPath(int parent, String name) throws SystemCallException {
+    return FilesAt.open(
+        parent,
+        name.isEmpty() ? "." : name,
+        FilesAt.O_PATH | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW,
+        0);
+  }
+
+  /**
+   * The names that a copy of this directory hides when it is put on top of an origin. They may
+   * include {@link NewNamesPage#OWN_RIGHTS}. An ordinary directory has those of its {@link
+   * RemovalList}.
+   *
+   * <p>A cache leaves out a name that leads to a program's file: a load replaces the origin's with
+   * that file, and shows the origin's if the copy lacks the file.
+   */
+  public static Set<String> hiddenNames(int parent, String name) throws SystemCallException {
     Set<String> names = new TreeSet<>();
-    hidden.forEach(entry -> names.add(entry.name()));
-    pages(parent, name, NewNamesPage.ATTRIBUTE).stream()
-        .filter(entry -> entry.type() != FileStat.DIRECTORY)
-        .forEach(entry -> names.remove(entry.name()));
-    return names.isEmpty() ? null : String.join("/", names).getBytes(StandardCharsets.ISO_8859_1);
+    if (isOfOrigin(parent, name)) {
+      pages(parent, name, NewNamesPage.HIDDEN_ATTRIBUTE).forEach(entry -> names.add(entry.name()));
+      if (!names.isEmpty()) {
+        pages(parent, name, NewNamesPage.ATTRIBUTE).stream()
+            .filter(entry -> entry.type() != FileStat.DIRECTORY)
+            .forEach(entry -> names.remove(entry.name()));
+      }
+    }
+    names.addAll(RemovalList.namesIn(parent, name));
+    return names;
+  }
+
+  /**
+   * Adds the {@link #hiddenNames} of a directory to the attributes that a copy takes of it. Those
+   * have names already if {@code tar --xattrs} has made the directory.
+   */
+  static void addHiddenNames(int parent, String name, Map<String, byte[]> xattrs)
+      throws SystemCallException {
+    Set<String> names = hiddenNames(parent, name);
+    names.addAll(hiddenBy(xattrs));
+    if (!names.isEmpty()) {
+      xattrs.put(HIDDEN, joined(names));
+    }
+  }
+
+  /** The names in the attribute {@link #HIDDEN}. */
+  public static Set<String> hiddenBy(Map<String, byte[]> xattrs) {
+    String text = new String(xattrs.getOrDefault(HIDDEN, new byte[0]), StandardCharsets.ISO_8859_1);
+    Set<String> names = new TreeSet<>(List.of(text.split("/", -1)));
+    names.remove("");
+    return names;
+  }
+
+  private static byte[] joined(Collection<String> names) {
+    return String.join("/", names).getBytes(StandardCharsets.ISO_8859_1);
   }
 
   /** Empty if the directory lacks these attributes. */

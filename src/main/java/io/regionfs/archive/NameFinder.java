@@ -15,7 +15,7 @@ import java.util.function.Predicate;
 
 /**
  * Finds all names below a directory, depth first and sorted, without recursion. Of {@link Caches}
- * it finds only the new files.
+ * it finds only the new files. A {@link RemovalList} counts as an attribute of its directory.
  *
  * @param root the directory; the caller closes it
  * @param withOrigins whether it finds the origins' files in writable caches too
@@ -67,7 +67,7 @@ public record NameFinder(
           continue;
         }
         boolean directory = isDirectory(name, entry);
-        if (directory && OwnDirectories.isOne(root, name)) {
+        if (directory ? OwnDirectories.isOne(root, name) : RemovalList.isOne(root, name)) {
           continue;
         }
         if (directory && isReadOnlyCache(name)) {

@@ -3,18 +3,20 @@ package io.regionfs.archive;
 import io.regionfs.model.NewNamesPage;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
-import io.regionfs.posix.LibC;
 import io.regionfs.posix.SystemCallException;
-import java.nio.charset.StandardCharsets;
+import java.io.IOException;
 import java.time.Instant;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /**
  * Lets a load put its members on top of the origin's files of a writable cache. The origin's
  * directories take their entries, and lose the names that were hidden when the copy was made. Any
- * other name of the origin gives way to a member. For one thread.
+ * other name of the origin gives way to a member. Outside of a cache, the hidden names go to a
+ * {@link RemovalList}. For one thread.
  */
 final class OriginNames {
   private static final int OWNER = 0700;
@@ -23,6 +25,9 @@ final class OriginNames {
 
   /** The members that are directories of a cache, by path, with their times before the load. */
   private final Map<String, Instant> directories = new HashMap<>();
+
+  /** The paths of the lists that this load has written. */
+  private final Set<String> lists = new HashSet<>();
 
   OriginNames(int root, Progress progress) throws SystemCallException {
     this.progress = progress;
@@ -37,6 +42,9 @@ final class OriginNames {
    */
   boolean giveWay(ArchivedFile member, String path, int parent, String name)
       throws SystemCallException {
+    if (lists.contains(path)) {
+      throw new IllegalArgumentException("the list of a cache's removed names needs its name");
+    }
     if (path.isEmpty() || !directories.containsKey(FileNames.parent(path))) {
       return false;
     }
@@ -63,24 +71,40 @@ final class OriginNames {
     if (hasOwnRights(member) && (stat.mode() & OWNER) != OWNER) {
       FilesAt.setMode(parent, name, stat.mode() | OWNER); // until the load ends
     }
-    int directory = FilesAt.open(parent, name, FilesAt.O_PATH | LibC.O_DIRECTORY, 0);
-    try {
-      for (String hidden : hiddenBy(member)) {
-        if (!List.of("", ".", "..").contains(hidden)) {
-          var _ = Caches.removeOfOrigin(directory, hidden);
-        }
-      }
-    } finally {
-      LibC.INSTANCE.close(directory);
-    }
+    Caches.hide(parent, name, Caches.hiddenBy(member.xattrs()));
     return true;
   }
 
-  private static List<String> hiddenBy(ArchivedFile directory) {
-    byte[] names = directory.xattrs().get(Caches.HIDDEN);
-    return names == null
-        ? List.of()
-        : List.of(new String(names, StandardCharsets.ISO_8859_1).split("/", -1));
+  /**
+   * To be called for each directory that is made or taken. Outside of a cache, it keeps the hidden
+   * names for a later copy.
+   *
+   * @param reach the users whom its entries may admit at most
+   */
+  void keepHiddenNames(ArchivedFile member, String path, Audience reach, int parent, String name)
+      throws IOException {
+    Set<String> hidden = Caches.hiddenBy(member.xattrs());
+    if (hidden.isEmpty() || has(path)) {
+      return;
+    }
+    if (!has("") && FileNames.upwards(path).noneMatch(this::has)) {
+      RemovalList.add(hidden, Audience.ofSource(member), reach, parent, name);
+      lists.add(path.isEmpty() ? RemovalList.NAME : path + "/" + RemovalList.NAME);
+    } else if (!hidden.equals(Set.of(NewNamesPage.OWN_RIGHTS))) {
+      progress.warning(
+          member.name(), "the cache's origin lacks it, so its removed names are forgotten");
+    }
+  }
+
+  /**
+   * Applies and removes a list that has come as a file, as in an archive of GNU tar. Returns
+   * whether the cache's directory gets the member's rights.
+   */
+  boolean applyList(ArchivedFile member, int parent, String name) throws IOException {
+    Set<String> listed = RemovalList.namesIn(parent, name);
+    Caches.hide(parent, name, listed);
+    RemovalList.removeFrom(parent, name);
+    return hasOwnRights(member) || listed.contains(NewNamesPage.OWN_RIGHTS);
   }
 
   boolean has(String path) {
@@ -88,8 +112,8 @@ final class OriginNames {
   }
 
   /** Otherwise the rights of such a directory go on following the origin. */
-  static boolean hasOwnRights(ArchivedFile directory) {
-    return hiddenBy(directory).contains(NewNamesPage.OWN_RIGHTS);
+  private static boolean hasOwnRights(ArchivedFile directory) {
+    return Caches.hiddenBy(directory.xattrs()).contains(NewNamesPage.OWN_RIGHTS);
   }
 
   /** The member as one of the cache's directories takes it: with the later of both times. */

@@ -135,10 +135,8 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
         xattrs.put(attribute, value);
       }
     }
-    byte[] hidden =
-        stat.isDirectory() && Caches.isOfOrigin(root, name) ? Caches.hiddenNames(root, name) : null;
-    if (hidden != null) {
-      xattrs.put(Caches.HIDDEN, hidden);
+    if (stat.isDirectory()) {
+      Caches.addHiddenNames(root, name, xattrs);
     }
     return xattrs;
   }

@@ -239,6 +239,7 @@ public final class TreeLoader implements AutoCloseable {
     }
     if (file.isDirectory()) {
       makeDirectory(file, parent, names);
+      origins.keepHiddenNames(file, path, existing.reachOf(path + "/."), parent, last(names));
       return;
     }
     FileStat old = FilesAt.statIfThere(parent, last(names));
@@ -446,8 +447,8 @@ public final class TreeLoader implements AutoCloseable {
           letEvict(directory, parent, names);
           finish(directory, parent, names);
         }
-      } catch (SystemCallException e) {
-        progress.problem(directory.name(), e.getMessage());
+      } catch (IOException e) {
+        progress.problem(directory.name(), "" + e.getMessage());
       }
     }
   }
@@ -463,9 +464,10 @@ public final class TreeLoader implements AutoCloseable {
     }
   }
 
-  private void finishInCache(ArchivedFile member, int parent, List<String> names) {
+  private void finishInCache(ArchivedFile member, int parent, List<String> names)
+      throws IOException {
     ArchivedFile directory = origins.merged(member, String.join("/", names));
-    if (OriginNames.hasOwnRights(directory)) {
+    if (origins.applyList(directory, parent, last(names))) {
       report(directory, attributes.apply(directory, Audience.EVERYBODY, parent, last(names)));
     } else {
       Attributes.applyExceptRights(directory, parent, last(names))

@@ -4,6 +4,8 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.archive.Audience;
 import io.regionfs.archive.Caches;
 import io.regionfs.archive.ChangeTimes;
+import io.regionfs.archive.EarlierDirectory;
+import io.regionfs.archive.RemovalList;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
@@ -16,6 +18,7 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -26,7 +29,7 @@ import java.util.Optional;
  * beside it during the import, and are then put on top of the origin's files. They admit no further
  * users there, by the rule of {@link Audience}. Paths are {@link NativeText}.
  */
-record EarlierFiles(String directory, String waiting, PrintWriter err) {
+record EarlierFiles(String directory, String waiting, EarlierDirectory top, PrintWriter err) {
   private static final int OWNER = 0700;
 
   /** Empties the directory. Empty if it has no files, or cannot become a cache anyway. */
@@ -43,7 +46,7 @@ record EarlierFiles(String directory, String waiting, PrintWriter err) {
     }
     String beside = directory + ".before-cache";
     String waiting = beside + Caches.freeSuffix(FilesAt.AT_FDCWD, beside);
-    EarlierFiles files = new EarlierFiles(directory, waiting, err);
+    EarlierFiles files = new EarlierFiles(directory, waiting, new EarlierDirectory(directory), err);
     try {
       FilesAt.makeDirectory(FilesAt.AT_FDCWD, waiting, OWNER);
       for (String name : names(directory)) {
@@ -65,7 +68,11 @@ record EarlierFiles(String directory, String waiting, PrintWriter err) {
   void moveBack() {
     List<String> moved = new ArrayList<>();
     try {
-      merge(waiting, directory, Audience.EVERYBODY, moved); // the cache is as closed as it was
+      merge(top, waiting, directory, Audience.EVERYBODY, moved); // the cache is as closed as it was
+      if (Caches.isOfOrigin(FilesAt.AT_FDCWD, directory)) {
+        top.giveRightsTo(directory, Audience.EVERYBODY);
+      }
+      addAllBelow(moved);
     } catch (IOException e) {
       throw new CommandException(
           TerminalText.escape(
@@ -77,12 +84,24 @@ record EarlierFiles(String directory, String waiting, PrintWriter err) {
     orderChangeTimes(moved);
   }
 
-  /** Each move has set a change time. What lies below the moved names has to follow them. */
-  private void orderChangeTimes(List<String> moved) {
-    List<String> paths = new ArrayList<>(moved);
+  /** The origin lacks the moved directories, so their lists have nothing to hide in a cache. */
+  private void addAllBelow(List<String> paths) throws IOException {
+    boolean isCache = Caches.isOfOrigin(FilesAt.AT_FDCWD, directory);
     for (int next = 0; next < paths.size(); next++) {
-      paths.addAll(ownEntries(paths.get(next)));
+      String path = paths.get(next);
+      List<String> entries = ownEntries(path);
+      if (isCache && entries.stream().anyMatch(RemovalList::hasItsName)) {
+        Instant modified = FilesAt.stat(path).modified();
+        RemovalList.removeFrom(FilesAt.AT_FDCWD, path);
+        FilesAt.setTimes(FilesAt.AT_FDCWD, path, null, modified);
+        entries = ownEntries(path);
+      }
+      paths.addAll(entries);
     }
+  }
+
+  /** Each move has set a change time. What lies below the moved names has to follow them. */
+  private void orderChangeTimes(List<String> paths) {
     try {
       ChangeTimes.order(
           directory, paths.stream().map(path -> path.substring(directory.length() + 1)).toList());
@@ -109,16 +128,23 @@ record EarlierFiles(String directory, String waiting, PrintWriter err) {
    * @param reach the users whom the entries may admit at most
    * @param moved gets the new paths
    */
-  private void merge(String from, String to, Audience reach, List<String> moved)
+  private void merge(
+      EarlierDirectory before, String from, String to, Audience reach, List<String> moved)
       throws IOException {
     FilesAt.setMode(FilesAt.AT_FDCWD, from, OWNER);
+    if (Caches.isOfOrigin(FilesAt.AT_FDCWD, to)) {
+      before.hideNamesIn(to);
+      RemovalList.removeFrom(FilesAt.AT_FDCWD, from);
+    }
     for (String name : names(from)) {
       String earlier = from + "/" + name;
       String place = to + "/" + name;
       FileStat own = FilesAt.stat(earlier);
       FileStat there = FilesAt.statIfThere(FilesAt.AT_FDCWD, place);
       if (own.isDirectory() && there != null && Caches.takesEntries(there)) {
-        merge(earlier, place, closeToMerge(earlier, place, reach), moved);
+        EarlierDirectory below = new EarlierDirectory(earlier);
+        merge(below, earlier, place, closeToMerge(earlier, place, reach), moved);
+        below.giveRightsTo(place, reach);
         continue;
       }
       if (own.type() != FileStat.SYMLINK) {

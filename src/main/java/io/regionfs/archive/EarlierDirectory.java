@@ -1,0 +1,67 @@
+package io.regionfs.archive;
+
+import io.regionfs.model.NewNamesPage;
+import io.regionfs.posix.FileStat;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.LibC;
+import io.regionfs.posix.NativeText;
+import io.regionfs.posix.SystemCallException;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.List;
+
+/**
+ * An ordinary directory whose entries are moved on top of an origin's. If it is the copy of a
+ * cache's directory, its {@link RemovalList} has the effect that it has in a load.
+ */
+public final class EarlierDirectory {
+  private static final int OWNER_LISTS = 0500;
+
+  private final ArchivedFile described;
+
+  /** To be made before the directory changes. */
+  public EarlierDirectory(String path) throws SystemCallException {
+    int mode = FilesAt.stat(path).mode() & ~FileStat.TYPE;
+    boolean isClosed = (mode & OWNER_LISTS) != OWNER_LISTS;
+    if (isClosed) {
+      FilesAt.setMode(FilesAt.AT_FDCWD, path, mode | OWNER_LISTS);
+    }
+    try {
+      described = describe(path).withMode(mode);
+    } finally {
+      if (isClosed) {
+        FilesAt.setMode(FilesAt.AT_FDCWD, path, mode);
+      }
+    }
+  }
+
+  private static ArchivedFile describe(String path) throws SystemCallException {
+    int directory = Caches.openPath(FilesAt.AT_FDCWD, path);
+    try (SavedFile file = SavedFile.open(directory, "", false)) {
+      return file.described();
+    } finally {
+      LibC.INSTANCE.close(directory);
+    }
+  }
+
+  /** To be called before the entries are moved into the cache's directory. */
+  public void hideNamesIn(String cached) throws SystemCallException {
+    Caches.hide(FilesAt.AT_FDCWD, cached, Caches.hiddenBy(described.xattrs()));
+  }
+
+  /**
+   * To be called after the entries are moved.
+   *
+   * @param reach the users whom the cache's directory may admit at most
+   */
+  public void giveRightsTo(String cached, Audience reach) throws IOException {
+    if (Caches.hiddenBy(described.xattrs()).contains(NewNamesPage.OWN_RIGHTS)) {
+      Instant modified = FilesAt.stat(cached).modified();
+      ArchivedFile rights = described.withContents(0, List.of(), modified);
+      List<String> failures = new Attributes().apply(rights, reach, FilesAt.AT_FDCWD, cached);
+      if (!failures.isEmpty()) {
+        throw new IOException(NativeText.shown(cached) + ": " + failures.getFirst());
+      }
+    }
+  }
+}
