@@ -3,12 +3,15 @@ package io.regionfs.temporary.agent;
 import static io.regionfs.posix.FilesAt.AT_FDCWD;
 
 import io.regionfs.archive.Audience;
+import io.regionfs.archive.Caches;
+import io.regionfs.archive.RemovalList;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.PosixAcl;
 import io.regionfs.posix.SystemCallException;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -49,6 +52,7 @@ final class DirectoryAttributes {
   /** Subdirectories come first, because their parent's mode may shut this user out. */
   void apply(Runnable progress) {
     List<String> names = TreeCopy.names(request.items());
+    Stream.concat(Stream.of("."), names.stream()).distinct().forEach(this::keepHiddenNames);
     for (int i = names.size() - 1; i >= 0; i--) {
       String name = names.get(i);
       try {
@@ -59,6 +63,21 @@ final class DirectoryAttributes {
         failures.add("cannot write " + target.shown(name) + ": " + e.getMessage());
       }
       progress.run();
+    }
+  }
+
+  /** An ordinary directory's list has been copied as a file. */
+  private void keepHiddenNames(String name) {
+    String original = rights.source(name) + "/.";
+    try {
+      Set<String> hidden =
+          Caches.isOfOrigin(AT_FDCWD, original) ? Caches.hiddenNames(AT_FDCWD, original) : Set.of();
+      if (!hidden.isEmpty() && target.isDirectory(name)) {
+        Audience source = TargetRights.audience(original);
+        RemovalList.add(hidden, source, rights.reachIn(name), AT_FDCWD, target.path(name) + "/.");
+      }
+    } catch (IOException e) {
+      failures.add("cannot write " + target.shown(name) + ": " + e.getMessage());
     }
   }
 

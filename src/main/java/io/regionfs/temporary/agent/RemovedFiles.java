@@ -2,6 +2,7 @@ package io.regionfs.temporary.agent;
 
 import io.regionfs.archive.Caches;
 import io.regionfs.archive.EvictionAttributes;
+import io.regionfs.archive.RemovalList;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
@@ -44,7 +45,7 @@ final class RemovedFiles {
   private void apply(String name, FileStat found) {
     boolean isAsStaged = request.versions().getOrDefault(name, StagedInput.Version.NONE).has(found);
     try {
-      if (isOfCache(name)) {
+      if (isOfCache(name) || isListThatACacheHasTaken(name)) {
         return;
       }
       if (found.isDirectory()) {
@@ -71,6 +72,11 @@ final class RemovedFiles {
     } catch (SystemCallException e) {
       return e.errno() != Errno.ENOENT.code() && e.errno() != Errno.ENOTDIR.code();
     }
+  }
+
+  /** The stage-out has brought the target's list up to date. */
+  private boolean isListThatACacheHasTaken(String name) {
+    return RemovalList.hasItsName(name) && isOfCache(TreeCopy.parent(name) + "/.");
   }
 
   /** A directory that evicts removes files without the job. */

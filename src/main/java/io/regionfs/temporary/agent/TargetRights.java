@@ -146,7 +146,7 @@ final class TargetRights {
     return reachIn(TreeCopy.parent(name)).limit(copy);
   }
 
-  private Audience reachIn(String directory) throws SystemCallException {
+  Audience reachIn(String directory) throws SystemCallException {
     Audience reach = reaches.get(directory);
     if (reach == null) {
       reach = directory.equals(".") ? aboveTop() : reachIn(TreeCopy.parent(directory));
