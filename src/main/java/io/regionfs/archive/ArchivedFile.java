@@ -65,7 +65,7 @@ public record ArchivedFile(
         others, stripes);
   }
 
-  ArchivedFile withMode(int other) {
+  public ArchivedFile withMode(int other) {
     return new ArchivedFile(
         name, type, other, uid, gid, major, minor, link, sameAs, size, segments, accessed, modified,
         xattrs, stripes);

@@ -114,6 +114,11 @@ public final class Caches {
     }
   }
 
+  /** Gives a cache's directory the attributes of its copy, as a load does. Returns what failed. */
+  public static List<String> setAttributes(ArchivedFile copy, Audience reach, String directory) {
+    return new Attributes().apply(copy, reach, FilesAt.AT_FDCWD, directory);
+  }
+
   private static boolean isEntry(String name) {
     return !List.of("", ".", "..").contains(name);
   }

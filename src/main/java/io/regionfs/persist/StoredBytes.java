@@ -2,9 +2,9 @@ package io.regionfs.persist;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.archive.Members;
-import io.regionfs.archive.RangeChecksums;
 import io.regionfs.archive.Reservation;
 import io.regionfs.archive.Segment;
+import io.regionfs.archive.snapshot.RangeChecksums;
 import io.regionfs.model.ExtentSet;
 import io.regionfs.threads.ParallelRanges;
 import java.io.IOException;

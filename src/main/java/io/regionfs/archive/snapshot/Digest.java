@@ -1,7 +1,6 @@
 package io.regionfs.archive.snapshot;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.archive.RangeChecksums;
 import io.regionfs.archive.Segment;
 import io.regionfs.model.ExtentSet;
 import java.nio.ByteBuffer;

@@ -4,7 +4,6 @@ import io.regionfs.admin.CommandException;
 import io.regionfs.archive.Audience;
 import io.regionfs.archive.Caches;
 import io.regionfs.archive.ChangeTimes;
-import io.regionfs.archive.EarlierDirectory;
 import io.regionfs.archive.RemovalList;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.posix.FileStat;

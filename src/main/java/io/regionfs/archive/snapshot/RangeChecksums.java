@@ -1,6 +1,7 @@
-package io.regionfs.archive;
+package io.regionfs.archive.snapshot;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.archive.Checksum;
 import io.regionfs.model.ExtentSet;
 import java.nio.ByteBuffer;
 import java.util.NavigableMap;

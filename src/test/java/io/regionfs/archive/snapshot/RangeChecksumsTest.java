@@ -1,8 +1,9 @@
-package io.regionfs.archive;
+package io.regionfs.archive.snapshot;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.archive.Checksum;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collections;

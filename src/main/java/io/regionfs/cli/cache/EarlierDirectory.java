@@ -1,5 +1,10 @@
-package io.regionfs.archive;
+package io.regionfs.cli.cache;
 
+import io.regionfs.archive.ArchivedFile;
+import io.regionfs.archive.Audience;
+import io.regionfs.archive.Caches;
+import io.regionfs.archive.RemovalList;
+import io.regionfs.archive.SavedFile;
 import io.regionfs.model.NewNamesPage;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
@@ -14,13 +19,13 @@ import java.util.List;
  * An ordinary directory whose entries are moved on top of an origin's. If it is the copy of a
  * cache's directory, its {@link RemovalList} has the effect that it has in a load.
  */
-public final class EarlierDirectory {
+final class EarlierDirectory {
   private static final int OWNER_LISTS = 0500;
 
   private final ArchivedFile described;
 
   /** To be made before the directory changes. */
-  public EarlierDirectory(String path) throws SystemCallException {
+  EarlierDirectory(String path) throws SystemCallException {
     int mode = FilesAt.stat(path).mode() & ~FileStat.TYPE;
     boolean isClosed = (mode & OWNER_LISTS) != OWNER_LISTS;
     if (isClosed) {
@@ -36,7 +41,7 @@ public final class EarlierDirectory {
   }
 
   private static ArchivedFile describe(String path) throws SystemCallException {
-    int directory = Caches.openPath(FilesAt.AT_FDCWD, path);
+    int directory = FilesAt.openDirectory(path);
     try (SavedFile file = SavedFile.open(directory, "", false)) {
       return file.described();
     } finally {
@@ -45,7 +50,7 @@ public final class EarlierDirectory {
   }
 
   /** To be called before the entries are moved into the cache's directory. */
-  public void hideNamesIn(String cached) throws SystemCallException {
+  void hideNamesIn(String cached) throws SystemCallException {
     Caches.hide(FilesAt.AT_FDCWD, cached, Caches.hiddenBy(described.xattrs()));
   }
 
@@ -54,11 +59,11 @@ public final class EarlierDirectory {
    *
    * @param reach the users whom the cache's directory may admit at most
    */
-  public void giveRightsTo(String cached, Audience reach) throws IOException {
+  void giveRightsTo(String cached, Audience reach) throws IOException {
     if (Caches.hiddenBy(described.xattrs()).contains(NewNamesPage.OWN_RIGHTS)) {
       Instant modified = FilesAt.stat(cached).modified();
       ArchivedFile rights = described.withContents(0, List.of(), modified);
-      List<String> failures = new Attributes().apply(rights, reach, FilesAt.AT_FDCWD, cached);
+      List<String> failures = Caches.setAttributes(rights, reach, cached);
       if (!failures.isEmpty()) {
         throw new IOException(NativeText.shown(cached) + ": " + failures.getFirst());
       }
