@@ -1,6 +1,10 @@
 package io.regionfs.temporary.agent;
 
+import io.regionfs.archive.Caches;
 import io.regionfs.posix.FileStat;
+import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.NativeText;
+import io.regionfs.posix.SystemCallException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -71,7 +75,7 @@ record JobChanges(AtomicLong progress) {
         List<String> links = new ArrayList<>();
         for (String name : item.names()) {
           StagedInput.Version staged = request.input().versions().get(name);
-          if (staged == null || isChanged(request, name, versions)) {
+          if (staged == null || isChanged(request, name, versions) || hidesNames(request, name)) {
             names.add(name);
           } else if (request.input().isTarget()) {
             // A new hard link needs its file in the same archive.
@@ -119,6 +123,18 @@ record JobChanges(AtomicLong progress) {
   private static boolean isChanged(AgentCall.Copy request, String name, FileVersions versions) {
     StagedInput.Version staged = request.input().versions().get(name);
     return staged == null || request.input().follows(name) || !versions.isUnchanged(name, staged);
+  }
+
+  /** The version of a cache's directory does not show that the job has removed an origin's file. */
+  private static boolean hidesNames(AgentCall.Copy request, String name) {
+    String path = NativeText.of(request.from()) + name.substring(1) + "/.";
+    try {
+      return request.directories()
+          && Caches.isOfOrigin(FilesAt.AT_FDCWD, path)
+          && !Caches.hiddenNames(FilesAt.AT_FDCWD, path).isEmpty();
+    } catch (SystemCallException e) {
+      return true; // copying it fails, too, and says why
+    }
   }
 
   private static boolean isNewer(Optional<FileStat> found, StagedInput.Version staged) {
