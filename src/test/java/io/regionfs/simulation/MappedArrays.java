@@ -4,6 +4,7 @@ import static io.regionfs.simulation.MappedPages.PAGE;
 
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
+import io.regionfs.meta.ClusterVersion;
 import io.regionfs.meta.Metadata;
 import io.regionfs.model.AttributeChange;
 import io.regionfs.model.Errno;

@@ -9,6 +9,7 @@ import io.regionfs.model.InodeId;
 import io.regionfs.posix.KernelPage;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
@@ -79,8 +80,12 @@ public final class FileLosses {
     this.id = id;
   }
 
+  private Knowledge known() {
+    return Objects.requireNonNull(knowledge.get());
+  }
+
   Question question() {
-    return new Question(knowledge.get(), host.eras.current());
+    return new Question(known(), host.eras.current());
   }
 
   /** Takes the attributes with which the file is opened. Does not wait. */
@@ -96,7 +101,7 @@ public final class FileLosses {
 
   /** Whether the file was blocked when this node last heard of it. Does not wait. */
   public boolean mayBeBlocked() {
-    return knowledge.get().state != State.UNBLOCKED;
+    return known().state != State.UNBLOCKED;
   }
 
   /** The service says that the file is blocked. The caller has the pages dropped. */
@@ -137,7 +142,7 @@ public final class FileLosses {
   }
 
   private boolean isInDoubt() {
-    Knowledge known = knowledge.get();
+    Knowledge known = known();
     return known.state == State.FOUND_AT_OPEN
         || (known.state == State.UNBLOCKED && known.era != host.eras.current());
   }
@@ -178,7 +183,7 @@ public final class FileLosses {
   private @Nullable LossMark blockingMark() {
     if (!mayBeBlocked()) {
       long era = host.eras.awaitBriefly();
-      Knowledge known = knowledge.get();
+      Knowledge known = known();
       if (known.state == State.UNBLOCKED && (era == known.era || era == RecallEras.NONE)) {
         return null;
       }
