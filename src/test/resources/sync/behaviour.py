@@ -257,7 +257,7 @@ class Commands(OnFile):
 
 
 class Caches(OnFile):
-    def test_a_wait_in_a_writable_cache_needs_the_copy(self) -> None:
+    def test_a_wait_in_a_writable_cache_copies_nothing_and_sees_the_first_change(self) -> None:
         with tempfile.TemporaryDirectory() as origin:
             for name in "shell", "module", "reader":
                 Path(origin, name).write_bytes((5).to_bytes(8, "little"))
@@ -272,7 +272,8 @@ class Caches(OnFile):
                     woken = self.threads.submit(Word(file, 0).wait_at_least, 6, PATIENCE)
                     self.assertEqual([Word(there, 0).add(1), woken.result(PATIENCE)], [5, 6])
             waiter = self.start(REGIONFS, "wait", Path(OTHER, "cache/shell"), 6)
-            until(lambda: waiter.poll() is not None or "waits:" in regionfs("region", Path(HOME, "cache/shell")).stdout)
+            self.assertEqual(regionfs("wait", Path(OTHER, "cache/shell"), 6, "--timeout", 1).returncode, 3)
+            self.assertEqual([waiter.poll(), os.getxattr(Path(HOME, "cache/shell"), "user.regionfs.origin")], [None, b"shell"])
             self.assertEqual(regionfs("counter", Path(HOME, "cache/shell")).stdout, "5\n")
             self.assertEqual([waiter.communicate(timeout=PATIENCE), waiter.returncode], [("", ""), 0])
 
