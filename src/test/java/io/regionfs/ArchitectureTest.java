@@ -169,7 +169,7 @@ class ArchitectureTest {
    */
   private static final Map<String, Set<String>> IMPORTED_ONLY_BY =
       Map.ofEntries(
-          Map.entry("archive.snapshot", Set.of("persist")),
+          Map.entry("archive.snapshot", Set.of("persist", "temporary")),
           Map.entry(
               "meta.client",
               Set.of("cache", "origin", "client", "monitor", "daemon", "temporary", "cli")),

@@ -1,6 +1,8 @@
 package io.regionfs.archive;
 
 import io.regionfs.posix.FileStat;
+import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -36,6 +38,20 @@ public record ArchivedFile(
     Instant modified,
     Map<String, byte[]> xattrs,
     @Nullable String stripes) {
+  /** The bytes of a regular file, from a directory, an archive or a generation. */
+  public interface Contents {
+    /** Gives the file its size too. The file is discarded if this fails. */
+    void copyTo(Sink file) throws IOException;
+  }
+
+  /** An empty file. Safe for use by many threads. */
+  public interface Sink {
+    /** Writes a direct buffer from its start to its limit. */
+    void write(ByteBuffer bytes, long offset) throws IOException;
+
+    void extend(long size) throws IOException;
+  }
+
   public boolean isFile() {
     return type == FileStat.FILE && sameAs == null;
   }
@@ -55,6 +71,12 @@ public record ArchivedFile(
     return new ArchivedFile(
         name, type, mode, uid, gid, major, minor, link, sameAs, length, data, accessed, time,
         xattrs, stripes);
+  }
+
+  public ArchivedFile withLink(String target) {
+    return new ArchivedFile(
+        name, type, mode, uid, gid, major, minor, target, sameAs, size, segments, accessed,
+        modified, xattrs, stripes);
   }
 
   ArchivedFile withoutXattr(String attribute) {

@@ -1,5 +1,6 @@
 package io.regionfs.archive;
 
+import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
@@ -10,22 +11,39 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Gives loaded files their attributes. The order matters: a new owner clears set-id bits and
+ * Gives copies their attributes. The order matters: a new owner clears set-id bits and
  * capabilities, a mode without its ACL may admit further users, and everything changes the times.
  */
-final class Attributes {
+public final class Attributes {
   private static final int SET_ID = 06000;
 
   /** Only root can give files to others. */
   private final boolean givesOwners = LibC.INSTANCE.getuid() == 0;
 
-  /** Whether new files may get an ACL that the archive does not have. */
+  /** Whether new files may get an ACL that their sources do not have. */
   private boolean inheritsAcl;
 
-  /** Files will be made in a directory that was there before the load. */
-  void noteExisting(int parent, String name) throws SystemCallException {
+  /**
+   * An attribute that a copy has not got.
+   *
+   * @param errno EINVAL if the source has an invalid one
+   */
+  public record Failure(String what, int errno, String reason) {
+    String text() {
+      return what + " is not as it was: " + reason;
+    }
+  }
+
+  /** Existing files will get attributes, and may have ACLs that their sources lack. */
+  public void expectAcls() {
+    inheritsAcl = true;
+  }
+
+  /** Files will be made in a directory that was there before the copy. */
+  public void noteExisting(int parent, String name) throws SystemCallException {
     inheritsAcl |= FilesAt.xattr(parent, name, PosixAcl.DEFAULT) != null;
   }
 
@@ -34,11 +52,13 @@ final class Attributes {
     void run() throws SystemCallException;
   }
 
-  private static void attempt(String what, List<String> failures, Step step) {
+  private static void attempt(String what, List<Failure> failures, Step step) {
     try {
       step.run();
-    } catch (SystemCallException | IllegalArgumentException e) {
-      failures.add(what + " is not as it was: " + e.getMessage());
+    } catch (SystemCallException e) {
+      failures.add(new Failure(what, e.errno(), e.getMessage()));
+    } catch (IllegalArgumentException e) {
+      failures.add(new Failure(what, Errno.EINVAL.code(), "" + e.getMessage()));
     }
   }
 
@@ -47,8 +67,8 @@ final class Attributes {
    *
    * @param placement see {@link LoadedPlacement}
    */
-  static List<String> place(Map<String, String> placement, int parent, String name) {
-    List<String> failures = new ArrayList<>();
+  static List<Failure> place(Map<String, String> placement, int parent, String name) {
+    List<Failure> failures = new ArrayList<>();
     placement.forEach((attribute, value) -> {
       byte[] bytes = value.getBytes(StandardCharsets.ISO_8859_1);
       attempt(
@@ -66,24 +86,21 @@ final class Attributes {
    *
    * @param reach the users whom the file may admit at most
    */
-  List<String> apply(ArchivedFile file, Audience reach, int parent, String name) {
-    List<String> failures = new ArrayList<>();
+  public List<Failure> apply(ArchivedFile file, Audience reach, int parent, String name) {
+    List<Failure> failures = new ArrayList<>();
     if (givesOwners) {
       attempt("its owner", failures, () -> FilesAt.setOwner(parent, name, file.uid(), file.gid()));
     }
     // Set-id bits must not give the rights of whoever loads in place of those of the owner.
     boolean owned =
         failures.isEmpty() && file.uid() != HeaderValues.NO_ID && file.gid() != HeaderValues.NO_ID;
-    int mode = owned ? file.mode() : file.mode() & ~SET_ID;
+    int mode = owned || file.isDirectory() ? file.mode() : file.mode() & ~SET_ID;
     setXattrs(file, parent, name, failures);
     if (file.type() != FileStat.SYMLINK) {
-      int before = failures.size();
-      int grouped = withinGroup(file, mode, parent, name, failures);
-      acl(file, ArchivedXattrs.ACCESS_ACL, parent, name, failures);
-      int safeMode = failures.size() == before ? grouped : mode & ~Audience.NOT_OWNER;
-      attempt("its mode", failures, () -> setMode(safeMode, reach, parent, name));
+      int allowed = setAccessAcl(file, mode, reach, parent, name, failures);
+      attempt("its mode", failures, () -> FilesAt.setMode(parent, name, allowed));
       if (file.isDirectory()) {
-        acl(file, ArchivedXattrs.DEFAULT_ACL, parent, name, failures);
+        attempt("its ACL", failures, () -> setDefaultAcl(file, parent, name));
       }
     }
     setTimes(file, parent, name, failures);
@@ -91,14 +108,15 @@ final class Attributes {
   }
 
   /** As {@link #apply}, but leaves the owner, the group, the mode and the ACLs alone. */
-  static List<String> applyExceptRights(ArchivedFile file, int parent, String name) {
-    List<String> failures = new ArrayList<>();
+  public static List<Failure> applyExceptRights(ArchivedFile file, int parent, String name) {
+    List<Failure> failures = new ArrayList<>();
     setXattrs(file, parent, name, failures);
     setTimes(file, parent, name, failures);
     return failures;
   }
 
-  private static void setXattrs(ArchivedFile file, int parent, String name, List<String> failures) {
+  private static void setXattrs(
+      ArchivedFile file, int parent, String name, List<Failure> failures) {
     for (Map.Entry<String, byte[]> xattr : file.xattrs().entrySet()) {
       String attribute = xattr.getKey();
       boolean isSet =
@@ -115,43 +133,62 @@ final class Attributes {
     }
   }
 
-  private static void setTimes(ArchivedFile file, int parent, String name, List<String> failures) {
+  private static void setTimes(ArchivedFile file, int parent, String name, List<Failure> failures) {
     attempt(
         "its time",
         failures,
         () -> FilesAt.setTimes(parent, name, file.accessed(), file.modified()));
   }
 
-  private static void setMode(int mode, Audience reach, int parent, String name)
-      throws SystemCallException {
-    boolean isLimited = !reach.equals(Audience.EVERYBODY);
-    FilesAt.setMode(
-        parent, name, isLimited ? mode & reach.limit(Audience.ofCopy(parent, name)) : mode);
-  }
-
-  private static int withinGroup(
-      ArchivedFile file, int mode, int parent, String name, List<String> failures) {
+  /**
+   * Gives the copy its group and its ACL, and returns the mode that it may then have. In doubt that
+   * is a private one.
+   */
+  private int setAccessAcl(
+      ArchivedFile file,
+      int mode,
+      Audience reach,
+      int parent,
+      String name,
+      List<Failure> failures) {
+    byte[] text = file.xattrs().get(ArchivedXattrs.ACCESS_ACL);
     try {
-      return new Audience(file.gid(), mode).keepGroup(parent, name);
+      int grouped = new Audience(file.gid(), mode).keepGroup(parent, name);
+      // An ACL can give the bits of the group to any user.
+      boolean groupCounts = text == null && !reach.equals(Audience.EVERYBODY);
+      int allowed =
+          grouped
+              & reach.limit(
+                  groupCounts ? Audience.of(FilesAt.stat(parent, name)) : Audience.EVERYBODY);
+      int before = failures.size();
+      attempt("its ACL", failures, () -> setAcl(PosixAcl.ACCESS, text, allowed, parent, name));
+      boolean hasFailed = failures.size() > before;
+      if (text != null && FilesAt.xattr(parent, name, PosixAcl.ACCESS) == null) {
+        return allowed & (Audience.ofSource(file).mode() | ~Audience.NOT_OWNER);
+      }
+      return hasFailed ? mode & ~Audience.NOT_OWNER : allowed;
     } catch (SystemCallException e) {
-      failures.add("its group is not as it was: " + e.getMessage());
-      return mode;
+      failures.add(new Failure("its group", e.errno(), e.getMessage()));
+      return mode & ~Audience.NOT_OWNER;
     }
   }
 
-  private void acl(ArchivedFile file, String kind, int parent, String name, List<String> failures) {
-    String attribute = kind.equals(ArchivedXattrs.ACCESS_ACL) ? PosixAcl.ACCESS : PosixAcl.DEFAULT;
-    byte[] text = file.xattrs().get(kind);
+  private void setDefaultAcl(ArchivedFile directory, int parent, String name)
+      throws SystemCallException {
+    byte[] text = directory.xattrs().get(ArchivedXattrs.DEFAULT_ACL);
+    setAcl(PosixAcl.DEFAULT, text, Audience.NOT_OWNER, parent, name);
+  }
+
+  /**
+   * @param mode limits the ACL, which would otherwise open the file until it gets that mode
+   */
+  private void setAcl(String attribute, byte @Nullable [] text, int mode, int parent, String name)
+      throws SystemCallException {
     if (text != null) {
-      attempt(
-          "its ACL",
-          failures,
-          () -> {
-            byte[] acl = AclText.parse(new String(text, StandardCharsets.UTF_8));
-            FilesAt.setXattr(parent, name, attribute, acl);
-          });
-    } else if (inheritsAcl) {
-      attempt("its ACL", failures, () -> FilesAt.removeXattr(parent, name, attribute));
+      byte[] acl = AclText.parse(new String(text, StandardCharsets.UTF_8));
+      FilesAt.setXattr(parent, name, attribute, PosixAcl.limitedTo(mode, acl));
+    } else if (inheritsAcl && FilesAt.xattr(parent, name, attribute) != null) {
+      FilesAt.removeXattr(parent, name, attribute);
     }
   }
 }

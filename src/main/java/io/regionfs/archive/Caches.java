@@ -116,7 +116,10 @@ public final class Caches {
 
   /** Gives a cache's directory the attributes of its copy, as a load does. Returns what failed. */
   public static List<String> setAttributes(ArchivedFile copy, Audience reach, String directory) {
-    return new Attributes().apply(copy, reach, FilesAt.AT_FDCWD, directory);
+    return new Attributes()
+        .apply(copy, reach, FilesAt.AT_FDCWD, directory).stream()
+            .map(Attributes.Failure::text)
+            .toList();
   }
 
   private static boolean isEntry(String name) {

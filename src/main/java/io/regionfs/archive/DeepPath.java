@@ -3,6 +3,7 @@ package io.regionfs.archive;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.SystemCallException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A path of any length below a directory, in a form that system calls accept: a directory further
@@ -13,6 +14,18 @@ import io.regionfs.posix.SystemCallException;
 public record DeepPath(int directory, String path, boolean opened) implements AutoCloseable {
   /** Leaves room for what {@link FilesAt} puts before a path. */
   private static final int MOST_BYTES = 4000;
+
+  /** A system call, or a few, on one file. */
+  public interface Call<T extends @Nullable Object> {
+    T on(int directory, String path) throws SystemCallException;
+  }
+
+  public static <T extends @Nullable Object> T call(int root, String path, Call<T> call)
+      throws SystemCallException {
+    try (DeepPath at = of(root, path)) {
+      return call.on(at.directory, at.path);
+    }
+  }
 
   /** The caller closes the result. */
   public static DeepPath of(int root, String path) throws SystemCallException {

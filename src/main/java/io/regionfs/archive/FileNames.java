@@ -25,7 +25,7 @@ public final class FileNames {
    *
    * @throws IllegalArgumentException if the name leads out of that directory
    */
-  static List<String> of(String path) {
+  public static List<String> of(String path) {
     if (path.indexOf(0) >= 0) {
       throw new IllegalArgumentException("its name contains a NUL byte");
     }
@@ -49,6 +49,11 @@ public final class FileNames {
    */
   public static String parent(String path) {
     return path.substring(0, Math.max(0, path.lastIndexOf('/')));
+  }
+
+  /** The name of a file in its directory. */
+  public static String last(String path) {
+    return path.substring(path.lastIndexOf('/') + 1);
   }
 
   /** The path itself, and its directories below the one that was saved. */
@@ -92,6 +97,11 @@ public final class FileNames {
   /** A name for what is not complete yet. */
   static String temporary() {
     return temporary(ThreadLocalRandom.current().nextLong());
+  }
+
+  /** The same for a stage-out. */
+  public static String temporaryOfStageOut() {
+    return ".regionfs-up-" + Long.toHexString(ThreadLocalRandom.current().nextLong());
   }
 
   static String temporary(long number) {

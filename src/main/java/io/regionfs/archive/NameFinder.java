@@ -14,17 +14,85 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 
 /**
- * Finds all names below a directory, depth first and sorted, without recursion. Of {@link Caches}
- * it finds only the new files. A {@link RemovalList} counts as an attribute of its directory.
- *
- * @param root the directory; the caller closes it
- * @param withOrigins whether it finds the origins' files in writable caches too
- * @param caches the directories of caches that it has met, so that it warns once of each cache
+ * The tree walk of all copies. It finds the names below a directory depth first, without recursion,
+ * and follows no symlink. A {@link RemovalList} counts as an attribute of its directory.
  */
-public record NameFinder(
-    int root, Exclusions excluded, Progress progress, boolean withOrigins, Set<String> caches) {
+public final class NameFinder {
+  private final int root;
+  private final Exclusions excluded;
+  private final Scope scope;
+  private final Listener listener;
+
+  /** The directories of caches that it has met, so that it tells once of each cache. */
+  private final Set<String> caches = ConcurrentHashMap.newKeySet();
+
+  /** What a walk finds of {@link Caches} and of {@link OwnDirectories}. */
+  public enum Scope {
+    /** Only the new files of writable caches. */
+    OWN_FILES,
+
+    /** The origins' files in writable caches too. */
+    WITH_ORIGINS,
+
+    /** All that any program sees. */
+    EVERYTHING;
+
+    /** A user who names a directory of a cache asks for the origin's files too. */
+    public static Scope ofTop(int directory) {
+      return Caches.isInCache(directory) ? WITH_ORIGINS : OWN_FILES;
+    }
+  }
+
+  /** Follows a walk. */
+  public interface Listener {
+    void onUnlisted(String directory, SystemCallException failure);
+
+    /**
+     * @param remark for the user; it follows the name
+     */
+    void onCache(String directory, String remark);
+
+    /**
+     * Returns the entries that the walk goes on with, in its order. Their directory is still open.
+     */
+    default List<FilesAt.Entry> onListed(
+        int descriptor, String directory, List<FilesAt.Entry> entries) {
+      entries.sort(Comparator.comparing(FilesAt.Entry::name));
+      return entries;
+    }
+  }
+
+  private record Notes(int root, Progress progress) implements Listener {
+    @Override
+    public void onUnlisted(String directory, SystemCallException failure) {
+      progress.problem(
+          directory,
+          "its contents are missing: " + MountAttributes.reason(root, directory, failure));
+    }
+
+    @Override
+    public void onCache(String directory, String remark) {
+      progress.warning(directory, "it " + remark);
+    }
+  }
+
+  /**
+   * @param root the directory; the caller closes it
+   */
+  public NameFinder(int root, Exclusions excluded, Scope scope, Listener listener) {
+    this.root = root;
+    this.excluded = excluded;
+    this.scope = scope;
+    this.listener = listener;
+  }
+
+  /** Finds the entries of each directory in the order of their names. */
+  public NameFinder(int root, Exclusions excluded, Scope scope, Progress progress) {
+    this(root, excluded, scope, new Notes(root, progress));
+  }
+
   public NameFinder(int root, Exclusions excluded, Progress progress) {
-    this(root, excluded, progress, false, ConcurrentHashMap.newKeySet());
+    this(root, excluded, Scope.OWN_FILES, progress);
   }
 
   /** Gets the path of each file, that of a directory before those of its contents. */
@@ -39,7 +107,12 @@ public record NameFinder(
 
   public <E extends Exception> void findAll(Receiver<E> receiver) throws E {
     receiver.found("");
-    find(new Level("", listOrNote("").iterator()), receiver);
+    find(new Level("", listOrNote("", "").iterator()), receiver);
+  }
+
+  /** Finds all below a directory, or below a symlink to one. */
+  public <E extends Exception> void findBelow(String directory, Receiver<E> receiver) throws E {
+    find(new Level(directory + "/", listOrNote(directory, directory + "/.").iterator()), receiver);
   }
 
   /** Finds the entries of a directory that are not known, and all that is below them. */
@@ -47,7 +120,7 @@ public record NameFinder(
       String directory, Predicate<String> known, Receiver<RuntimeException> receiver)
       throws SystemCallException {
     String prefix = directory.isEmpty() ? "" : directory + "/";
-    List<FilesAt.Entry> entries = list(directory);
+    List<FilesAt.Entry> entries = list(directory, directory);
     entries.removeIf(entry -> known.test(prefix + entry.name()));
     find(new Level(prefix, entries.iterator()), receiver);
   }
@@ -67,47 +140,51 @@ public record NameFinder(
           continue;
         }
         boolean directory = isDirectory(name, entry);
-        if (directory ? OwnDirectories.isOne(root, name) : RemovalList.isOne(root, name)) {
-          continue;
-        }
-        if (directory && isReadOnlyCache(name)) {
-          if (caches.add(name)) {
-            progress.warning(name, "it " + Caches.LEFT_OUT);
-          }
+        if (scope != Scope.EVERYTHING
+            && (directory ? isLeftOut(name) : RemovalList.isOne(root, name))) {
           continue;
         }
         receiver.found(name);
         if (directory) {
-          levels.push(new Level(name + "/", listOrNote(name).iterator()));
+          levels.push(new Level(name + "/", listOrNote(name, name).iterator()));
         }
       }
     }
   }
 
-  private List<FilesAt.Entry> list(String directory) throws SystemCallException {
-    try (DeepPath at = DeepPath.of(root, directory.isEmpty() ? "." : directory)) {
+  private boolean isLeftOut(String directory) {
+    if (OwnDirectories.isOne(root, directory)) {
+      return true;
+    }
+    boolean isCache = isReadOnlyCache(directory);
+    if (isCache && caches.add(directory)) {
+      listener.onCache(directory, Caches.LEFT_OUT);
+    }
+    return isCache;
+  }
+
+  private List<FilesAt.Entry> list(String directory, String path) throws SystemCallException {
+    try (DeepPath at = DeepPath.of(root, path.isEmpty() ? "." : path)) {
       int flags = LibC.O_RDONLY | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW;
       int descriptor = FilesAt.open(at.directory(), at.path(), flags, 0);
       try {
-        Caches.Listing listing = withOrigins ? Caches.listAll(descriptor) : Caches.list(descriptor);
+        Caches.Listing listing =
+            scope == Scope.OWN_FILES ? Caches.list(descriptor) : Caches.listAll(descriptor);
         if (listing.onlyNew()) {
           warnOfOrigin(directory);
         }
-        List<FilesAt.Entry> entries = listing.entries();
-        entries.sort(Comparator.comparing(FilesAt.Entry::name));
-        return entries;
+        return listener.onListed(descriptor, directory, listing.entries());
       } finally {
         LibC.INSTANCE.close(descriptor);
       }
     }
   }
 
-  private List<FilesAt.Entry> listOrNote(String directory) {
+  private List<FilesAt.Entry> listOrNote(String directory, String path) {
     try {
-      return list(directory);
+      return list(directory, path);
     } catch (SystemCallException e) {
-      progress.problem(
-          directory, "its contents are missing: " + MountAttributes.reason(root, directory, e));
+      listener.onUnlisted(directory, e);
       return List.of();
     }
   }
@@ -117,7 +194,7 @@ public record NameFinder(
     if (caches.add(directory)
         && !directory.isEmpty()
         && !caches.contains(FileNames.parent(directory))) {
-      progress.warning(directory, "it " + Caches.ONLY_NEW_FILES);
+      listener.onCache(directory, Caches.ONLY_NEW_FILES);
     }
   }
 

@@ -5,15 +5,17 @@ import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
+import io.regionfs.posix.Memory;
 import io.regionfs.posix.SystemCallException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.nio.ByteBuffer;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.LongSupplier;
 
 /**
- * A regular file that a load has made and is writing.
+ * A regular file that a copy has made and is writing.
  *
  * <p>A file that is written by passthrough cannot move, so it gets ENOSPC when its home is full
  * although other hosts have room. Once it is closed and opened again, the node serves it and moves
@@ -31,6 +33,7 @@ final class NewFile implements AutoCloseable {
 
   private final int directory;
   private final String name;
+  private final boolean awaitsRoom;
 
   /** Writes share it. It is exclusive while the descriptor is replaced. */
   private final ReadWriteLock lock = new ReentrantReadWriteLock();
@@ -38,10 +41,15 @@ final class NewFile implements AutoCloseable {
   private int descriptor;
   private int reopens;
 
-  /** The name must be free. The caller closes the directory, after this. */
-  NewFile(int directory, String name) throws SystemCallException {
+  /**
+   * The name must be free. The caller closes the directory, after this.
+   *
+   * @param awaitsRoom false: the first ENOSPC is final
+   */
+  NewFile(int directory, String name, boolean awaitsRoom) throws SystemCallException {
     this.directory = directory;
     this.name = name;
+    this.awaitsRoom = awaitsRoom;
     this.descriptor = FilesAt.open(directory, name, FLAGS | LibC.O_CREAT | FilesAt.O_EXCL, MODE);
   }
 
@@ -49,7 +57,24 @@ final class NewFile implements AutoCloseable {
   NewFile(int directory, String name, int descriptor) {
     this.directory = directory;
     this.name = name;
+    this.awaitsRoom = true;
     this.descriptor = descriptor;
+  }
+
+  void fill(ArchivedFile.Contents contents, Progress progress) throws IOException {
+    contents.copyTo(
+        new ArchivedFile.Sink() {
+          @Override
+          public void write(ByteBuffer bytes, long offset) throws IOException {
+            NewFile.this.write(Memory.addressOf(bytes), bytes.limit(), offset);
+            progress.bytes(bytes.limit());
+          }
+
+          @Override
+          public void extend(long size) throws IOException {
+            withRoom(() -> LibC.INSTANCE.ftruncate(descriptor, size));
+          }
+        });
   }
 
   void write(long address, int length, long offset) throws IOException {
@@ -60,10 +85,6 @@ final class NewFile implements AutoCloseable {
           withRoom(
               () -> LibC.INSTANCE.pwrite(descriptor, address + done, length - done, offset + done));
     }
-  }
-
-  void extend(long size) throws IOException {
-    withRoom(() -> LibC.INSTANCE.ftruncate(descriptor, size));
   }
 
   /** Returns the result of a system call, unless that is negative. */
@@ -84,6 +105,7 @@ final class NewFile implements AutoCloseable {
         lock.readLock().unlock();
       }
       if (failure.errno() != Errno.ENOSPC.code()
+          || !awaitsRoom
           || attempt == PAUSES_MILLIS.length
           || !reopenOnce(reopensBefore, PAUSES_MILLIS[attempt])) {
         throw failure;

@@ -1,5 +1,6 @@
 package io.regionfs.archive;
 
+import io.regionfs.model.Errno;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
 import io.regionfs.posix.SystemCallException;
@@ -10,17 +11,19 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Opens the directories in which an archive's files are made, one below the other and never through
- * a symlink. So nothing is reached outside of the first. Keeps the nearest ones of the last file
+ * Opens the directories in which a copy makes its files, one below the other and never through a
+ * symlink. So nothing is reached outside of the first. Keeps the nearest ones of the last file
  * open, because the next one is mostly beside it.
  */
 final class Parents implements AutoCloseable {
   private static final int NEW_MODE = 0755;
+  private static final int PRIVATE = 0700;
 
   /** A tree may have more levels than a process has descriptors. */
   private static final int MOST_OPEN = 16;
 
   private final int root;
+  private final boolean isShared;
 
   /** The names that lead to the last directory. */
   private final List<String> path = new ArrayList<>();
@@ -32,7 +35,17 @@ final class Parents implements AutoCloseable {
    * @param root the directory; the caller closes it
    */
   Parents(int root) {
+    this(root, false);
+  }
+
+  /**
+   * @param isShared whether other hosts copy into the tree too. A fresh look at each directory then
+   *     makes NFS forget the entries that they have replaced. New directories are private, because
+   *     they get their own modes only when all hosts have finished
+   */
+  Parents(int root, boolean isShared) {
     this.root = root;
+    this.isShared = isShared;
   }
 
   /**
@@ -54,11 +67,11 @@ final class Parents implements AutoCloseable {
     for (String name : names.subList(path.size(), Math.max(0, names.size() - 1))) {
       int above = last();
       int flags = FilesAt.O_PATH | FilesAt.O_NOFOLLOW | LibC.O_DIRECTORY;
-      if (FilesAt.statIfThere(above, name) == null) {
+      if (!exists(above, name)) {
         if (!make) {
           return null;
         }
-        FilesAt.makeDirectory(above, name, NEW_MODE);
+        makeIfMissing(above, name, isShared ? PRIVATE : NEW_MODE);
       }
       opened.addLast(FilesAt.open(above, name, flags, 0));
       path.add(name);
@@ -67,6 +80,29 @@ final class Parents implements AutoCloseable {
       }
     }
     return last();
+  }
+
+  private boolean exists(int directory, String name) throws SystemCallException {
+    try {
+      var _ = FilesAt.stat(directory, name, isShared);
+      return true;
+    } catch (SystemCallException e) {
+      if (e.errno() != Errno.ENOENT.code()) {
+        throw e;
+      }
+      return false;
+    }
+  }
+
+  private static void makeIfMissing(int directory, String name, int mode)
+      throws SystemCallException {
+    try {
+      FilesAt.makeDirectory(directory, name, mode);
+    } catch (SystemCallException e) {
+      if (e.errno() != Errno.EEXIST.code()) { // else another worker was faster
+        throw e;
+      }
+    }
   }
 
   private int last() {

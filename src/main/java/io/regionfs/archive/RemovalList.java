@@ -176,7 +176,7 @@ public final class RemovalList {
     long buffer = Memory.allocate(bytes.length);
     try {
       Memory.put(buffer, bytes, 0, bytes.length);
-      try (NewFile file = new NewFile(directory, temporary)) {
+      try (NewFile file = new NewFile(directory, temporary, true)) {
         file.write(buffer, bytes.length, 0);
       }
       admit(readers, directory, temporary);

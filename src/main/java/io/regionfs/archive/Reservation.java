@@ -3,10 +3,8 @@ package io.regionfs.archive;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
-import io.regionfs.posix.Memory;
 import io.regionfs.posix.SystemCallException;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 
 /**
@@ -14,32 +12,6 @@ import java.nio.charset.StandardCharsets;
  * the loader gives it its real name. Removing it fences a writer that is late.
  */
 public record Reservation(ArchivedFile file, long inode) {
-  /** The bytes of a file, from wherever they are stored. */
-  public interface Contents {
-    void copyTo(Sink file) throws IOException;
-  }
-
-  /** The empty file. Safe for use by many threads. */
-  public interface Sink {
-    /** Writes a direct buffer from its start to its limit. */
-    void write(ByteBuffer bytes, long offset) throws IOException;
-
-    void extend(long size) throws IOException;
-  }
-
-  private record CountingSink(NewFile out, Progress progress) implements Sink {
-    @Override
-    public void write(ByteBuffer bytes, long offset) throws IOException {
-      out.write(Memory.addressOf(bytes), bytes.limit(), offset);
-      progress.bytes(bytes.limit());
-    }
-
-    @Override
-    public void extend(long size) throws IOException {
-      out.extend(size);
-    }
-  }
-
   /** The same in each load, so that the next one replaces what a killed one has left. */
   static String nameFor(ArchivedFile file) {
     return FileNames.temporary(Checksum.of(StandardCharsets.ISO_8859_1.encode(file.name())));
@@ -53,7 +25,7 @@ public record Reservation(ArchivedFile file, long inode) {
   /**
    * @param root the loaded directory
    */
-  public void fill(int root, Contents contents, Progress progress) throws IOException {
+  public void fill(int root, ArchivedFile.Contents contents, Progress progress) throws IOException {
     try (DeepPath at = DeepPath.of(root, path())) {
       int descriptor =
           FilesAt.open(
@@ -65,7 +37,7 @@ public record Reservation(ArchivedFile file, long inode) {
         if (FilesAt.stat(descriptor, "").inode() != inode) {
           throw new FileChangedException(path(), "was replaced by another load");
         }
-        contents.copyTo(new CountingSink(out, progress));
+        out.fill(contents, progress);
       }
     }
   }

@@ -18,7 +18,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A file that is being saved. It is open until its bytes are in the archive.
+ * A file of a directory that is being copied. It is open until its bytes are read.
  *
  * @param descriptor −1 if it has no bytes
  */
@@ -43,22 +43,33 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
    */
   public static SavedFile open(int root, String name, boolean opens) throws SystemCallException {
     try (DeepPath at = DeepPath.of(root, name)) {
-      return open(at, name, opens);
+      return open(at, name, opens, false);
     }
   }
 
-  private static SavedFile open(DeepPath at, String name, boolean opens)
+  /**
+   * As {@link #open(int, String)}, for a copy into a cluster or out of it. Of the extended
+   * attributes it has only ACLs and {@code user.*}, without those that describe a file's place in
+   * one cluster. It has no access time.
+   */
+  public static SavedFile openPortable(int root, String name) throws SystemCallException {
+    try (DeepPath at = DeepPath.of(root, name)) {
+      return open(at, name, true, true);
+    }
+  }
+
+  private static SavedFile open(DeepPath at, String name, boolean opens, boolean portable)
       throws SystemCallException {
     FileStat stat = FilesAt.stat(at.directory(), at.path());
     if (!stat.isFile() || !opens) {
-      return new SavedFile(describe(at, name, stat, List.of()), stat, -1);
+      return new SavedFile(describe(at, name, stat, List.of(), portable), stat, -1);
     }
 
     int descriptor = openToRead(at, stat);
     try {
       FileStat opened = FilesAt.stat(descriptor, "");
       List<Segment> segments = segments(descriptor, opened);
-      return new SavedFile(describe(at, name, opened, segments), opened, descriptor);
+      return new SavedFile(describe(at, name, opened, segments, portable), opened, descriptor);
     } catch (SystemCallException | RuntimeException e) {
       LibC.INSTANCE.close(descriptor);
       throw e;
@@ -95,7 +106,8 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
   }
 
   private static ArchivedFile describe(
-      DeepPath at, String name, FileStat stat, List<Segment> segments) throws SystemCallException {
+      DeepPath at, String name, FileStat stat, List<Segment> segments, boolean portable)
+      throws SystemCallException {
     return new ArchivedFile(
         name,
         stat.type(),
@@ -108,17 +120,28 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
         null,
         stat.isFile() ? stat.size() : 0,
         segments,
-        stat.accessed(),
+        portable ? null : stat.accessed(),
         stat.modified(),
-        xattrs(at.directory(), at.path(), stat),
-        stat.isFile() ? PlacementAttributes.stripesOf(at.directory(), at.path()) : null);
+        portable
+            ? listedXattrs(at.directory(), at.path(), true)
+            : xattrs(at.directory(), at.path(), stat),
+        stat.isFile() && !portable
+            ? PlacementAttributes.stripesOf(at.directory(), at.path())
+            : null);
   }
 
-  private static Map<String, byte[]> xattrs(int root, String name, FileStat stat)
+  private static boolean isPortable(String attribute) {
+    return attribute.startsWith("user.")
+        ? !attribute.startsWith(PlacementAttributes.PREFIX)
+        : attribute.equals(PosixAcl.ACCESS) || attribute.equals(PosixAcl.DEFAULT);
+  }
+
+  private static Map<String, byte[]> listedXattrs(int root, String name, boolean portable)
       throws SystemCallException {
     Map<String, byte[]> xattrs = new TreeMap<>();
     for (String attribute : FilesAt.xattrNames(root, name)) {
-      byte[] value = FilesAt.xattr(root, name, attribute);
+      byte[] value =
+          portable && !isPortable(attribute) ? null : FilesAt.xattr(root, name, attribute);
       if (value != null) {
         switch (attribute) {
           case PosixAcl.ACCESS -> xattrs.put(ArchivedXattrs.ACCESS_ACL, acl(value));
@@ -127,6 +150,12 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
         }
       }
     }
+    return xattrs;
+  }
+
+  private static Map<String, byte[]> xattrs(int root, String name, FileStat stat)
+      throws SystemCallException {
+    Map<String, byte[]> xattrs = listedXattrs(root, name, false);
     List<String> unlisted = new ArrayList<>(PlacementAttributes.of(stat));
     unlisted.addAll(EvictionAttributes.of(stat));
     for (String attribute : unlisted) {
@@ -212,7 +241,7 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
   }
 
   /** How the file has changed since it was opened; null: it has not. */
-  @Nullable String change() {
+  public @Nullable String change() {
     try {
       FileStat now = FilesAt.stat(descriptor, "");
       boolean same = now.size() == stat.size() && now.modified().equals(stat.modified());

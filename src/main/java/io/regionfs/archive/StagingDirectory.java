@@ -7,31 +7,32 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A temporary subdirectory in which files are made that need another placement than their directory
- * gives. A file gets its stripes only when it is made, and keeps them when it is renamed.
+ * A private, temporary subdirectory in which files are made, and from which they are renamed into
+ * their directory. A stage-out keeps its unfinished copies there. A load needs it for files with
+ * another placement than their directory gives: a file gets its stripes only when it is made.
  *
  * @param parentNames the path of the directory that the files belong into
  * @param parent its descriptor
  * @param failures the parts of the placement that could not be set
  */
-record StagingDirectory(
+public record StagingDirectory(
     List<String> parentNames,
     Map<String, String> placement,
     int parent,
     String name,
     int descriptor,
-    List<String> failures) {
+    List<Attributes.Failure> failures) {
   private static final int FLAGS = FilesAt.O_PATH | FilesAt.O_NOFOLLOW | LibC.O_DIRECTORY;
 
   /** The caller calls {@link #remove}, and may close {@code directory} before. */
-  static StagingDirectory in(int directory, List<String> names, Map<String, String> placement)
+  public static StagingDirectory in(
+      int directory, String name, List<String> names, Map<String, String> placement)
       throws SystemCallException {
-    String name = FileNames.temporary();
     int parent = FilesAt.open(directory, ".", FLAGS, 0);
     try {
       FilesAt.makeDirectory(parent, name, 0700);
       int descriptor = FilesAt.open(parent, name, FLAGS, 0);
-      List<String> failures = Attributes.place(placement, parent, name);
+      List<Attributes.Failure> failures = Attributes.place(placement, parent, name);
       return new StagingDirectory(names, placement, parent, name, descriptor, failures);
     } catch (SystemCallException e) {
       LibC.INSTANCE.close(parent);
@@ -39,11 +40,11 @@ record StagingDirectory(
     }
   }
 
-  boolean serves(List<String> names, Map<String, String> wanted) {
+  public boolean serves(List<String> names, Map<String, String> wanted) {
     return parentNames.equals(names) && placement.equals(wanted);
   }
 
-  void remove(Progress progress) {
+  public void remove(Progress progress) {
     LibC.INSTANCE.close(descriptor);
     try {
       FilesAt.remove(parent, name, true);

@@ -116,13 +116,31 @@ final class TarReader implements Members {
     }
   }
 
+  @Override
+  public ArchivedFile.Contents contentsOf(ArchivedFile current) {
+    return out -> {
+      long at = 0;
+      for (Segment segment : current.segments()) {
+        long end = segment.offset() + segment.length();
+        for (at = segment.offset(); at < end; ) {
+          ByteBuffer bytes = data(end - at);
+          int length = bytes.remaining();
+          out.write(bytes, at);
+          at += length;
+        }
+      }
+      if (at < current.size()) {
+        out.extend(current.size());
+      }
+    };
+  }
+
   /**
    * The next bytes of the current file, valid until the next call. Empty if there are no more.
    *
    * @param most how many are wanted
    */
-  @Override
-  public ByteBuffer data(long most) throws IOException {
+  private ByteBuffer data(long most) throws IOException {
     if (left == 0 || most == 0) {
       return ByteBuffer.allocate(0);
     }

@@ -33,6 +33,7 @@ public final class TreeLoader implements AutoCloseable {
 
   private final int root;
   private final Parents parents;
+  private final DirectorySink sink;
   private final ChangeTimes changeTimes;
   private final boolean isOnDisk;
   private final boolean overwrite;
@@ -75,7 +76,8 @@ public final class TreeLoader implements AutoCloseable {
   public TreeLoader(String directory, boolean overwrite, Progress progress) throws IOException {
     this.root = FilesAt.openDirectory(directory);
     this.parents = new Parents(root);
-    this.changeTimes = new ChangeTimes(parents);
+    this.sink = new DirectorySink(root, parents, true, progress);
+    this.changeTimes = new ChangeTimes(ChangeTimes.of(sink));
     this.isOnDisk = MountAttributes.hosts(root).isEmpty();
     this.overwrite = overwrite;
     this.progress = progress;
@@ -172,7 +174,6 @@ public final class TreeLoader implements AutoCloseable {
     this.homes = homes;
     boolean isPrepared = false;
     requiresPlacement = reader.requiresPlacement();
-    LoadedFiles files = new LoadedFiles(reader, progress);
     try {
       for (ArchivedFile file = reader.next(); file != null; file = reader.next()) {
         if (!isPrepared && !file.isDirectory()) {
@@ -180,7 +181,7 @@ public final class TreeLoader implements AutoCloseable {
           preparation.run();
         }
         try {
-          load(file, files);
+          load(file, reader.contentsOf(file));
         } catch (SystemCallException e) {
           if (e.errno() == Errno.ENOSPC.code() || e.errno() == Errno.EDQUOT.code()) {
             throw e;
@@ -195,7 +196,7 @@ public final class TreeLoader implements AutoCloseable {
       removeStaging();
       finishDirectories();
     }
-    changeTimes.order();
+    changeTimes.order(() -> {});
   }
 
   /** Empty if that fails. The file is then loaded in its turn, which reports the reason. */
@@ -208,7 +209,7 @@ public final class TreeLoader implements AutoCloseable {
       if (FilesAt.statIfThere(parent, name) != null) {
         FilesAt.remove(parent, name, false);
       }
-      new NewFile(directory, name).close();
+      new NewFile(directory, name, true).close();
       Reservation reservation = new Reservation(file, FilesAt.stat(directory, name).inode());
       if (directory != parent) {
         FilesAt.rename(directory, name, parent, name, true);
@@ -229,7 +230,7 @@ public final class TreeLoader implements AutoCloseable {
     return reserved.containsKey(file.name());
   }
 
-  private void load(ArchivedFile file, LoadedFiles files) throws IOException {
+  private void load(ArchivedFile file, ArchivedFile.Contents contents) throws IOException {
     List<String> names = FileNames.of(file.name());
     int parent = parent(names);
     String path = String.join("/", names);
@@ -251,9 +252,9 @@ public final class TreeLoader implements AutoCloseable {
       throw new IllegalArgumentException("it is there already: --overwrite replaces it");
     }
     if (file.sameAs() != null) {
-      link(file, file.sameAs(), old, files);
+      link(file, file.sameAs(), old);
     } else {
-      make(file, names, old != null, files);
+      make(file, names, old != null, contents);
       changeTimes.onLoaded(path, file);
     }
     made.add(path);
@@ -274,7 +275,8 @@ public final class TreeLoader implements AutoCloseable {
     directories.remove(path);
   }
 
-  private void make(ArchivedFile file, List<String> names, boolean replace, LoadedFiles files)
+  private void make(
+      ArchivedFile file, List<String> names, boolean replace, ArchivedFile.Contents contents)
       throws IOException {
     int parent = parent(names);
     Reservation filled = reserved.remove(file.name());
@@ -285,7 +287,7 @@ public final class TreeLoader implements AutoCloseable {
       // A writable cache may refuse to create LMDB's lock file, but lets it be renamed into place.
       boolean renames = replace || Name.dataFileOfLmdbLock(last(names)) != null;
       name = renames ? FileNames.temporary() : last(names);
-      files.make(file, directory, name);
+      sink.make(file, contents, directory, name);
     }
     Audience reach = existing.reachOf(String.join("/", names));
     report(file, attributes.apply(file, reach, directory, name));
@@ -296,7 +298,7 @@ public final class TreeLoader implements AutoCloseable {
       try {
         FilesAt.rename(directory, name, parent, last(names), replace);
       } catch (SystemCallException e) {
-        files.discard(file, directory, name);
+        sink.discard(file.name(), directory, name);
         throw e;
       }
     }
@@ -315,7 +317,7 @@ public final class TreeLoader implements AutoCloseable {
     List<String> parentNames = names.subList(0, names.size() - 1);
     if (staging == null || !staging.serves(parentNames, own)) {
       removeStaging();
-      staging = StagingDirectory.in(parent, parentNames, own);
+      staging = StagingDirectory.in(parent, FileNames.temporary(), parentNames, own);
     }
     report(file, staging.failures());
     return staging.descriptor();
@@ -328,8 +330,9 @@ public final class TreeLoader implements AutoCloseable {
     }
   }
 
-  private void report(ArchivedFile file, List<String> failures) {
-    for (String text : failures) {
+  private void report(ArchivedFile file, List<Attributes.Failure> failures) {
+    for (Attributes.Failure failure : failures) {
+      String text = failure.text();
       if (!requiresPlacement
           && (text.startsWith(PlacementAttributes.PREFIX) || foreign.contains(file.name()))) {
         progress.warning(file.name(), text);
@@ -403,7 +406,7 @@ public final class TreeLoader implements AutoCloseable {
    *
    * @param old what has that name now
    */
-  private void link(ArchivedFile file, String target, @Nullable FileStat old, LoadedFiles files)
+  private void link(ArchivedFile file, String target, @Nullable FileStat old)
       throws SystemCallException {
     List<String> earlier = FileNames.of(target);
     Integer directory = parentIfThere(earlier);
@@ -415,23 +418,17 @@ public final class TreeLoader implements AutoCloseable {
     if (old != null && old.inode() == there.inode() && old.filesystem() == there.filesystem()) {
       return;
     }
-    // The next call closes the directory.
-    int from = FilesAt.open(directory, ".", FilesAt.O_PATH | LibC.O_DIRECTORY, 0);
-    try {
-      List<String> names = FileNames.of(file.name());
-      int parent = parent(names);
-      String name = old == null ? last(names) : FileNames.temporary();
-      FilesAt.link(from, last(earlier), parent, name);
-      if (old != null) {
-        try {
-          FilesAt.rename(parent, name, parent, last(names), true);
-        } catch (SystemCallException e) {
-          files.discard(file, parent, name);
-          throw e;
-        }
+    List<String> names = FileNames.of(file.name());
+    int parent = parent(names);
+    String name = old == null ? last(names) : FileNames.temporary();
+    sink.link(target, parent, name);
+    if (old != null) {
+      try {
+        FilesAt.rename(parent, name, parent, last(names), true);
+      } catch (SystemCallException e) {
+        sink.discard(file.name(), parent, name);
+        throw e;
       }
-    } finally {
-      LibC.INSTANCE.close(from);
     }
   }
 
@@ -471,7 +468,7 @@ public final class TreeLoader implements AutoCloseable {
       report(directory, attributes.apply(directory, Audience.EVERYBODY, parent, last(names)));
     } else {
       Attributes.applyExceptRights(directory, parent, last(names))
-          .forEach(failure -> progress.warning(directory.name(), failure));
+          .forEach(failure -> progress.warning(directory.name(), failure.text()));
     }
   }
 
@@ -492,7 +489,7 @@ public final class TreeLoader implements AutoCloseable {
 
   @Override
   public void close() {
-    parents.close();
+    sink.close();
     LibC.INSTANCE.close(root);
   }
 }

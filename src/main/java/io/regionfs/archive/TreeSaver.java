@@ -51,7 +51,7 @@ public final class TreeSaver implements AutoCloseable {
   private static final long FINDER_CHECK_MILLIS = 100;
 
   private final int root;
-  private final boolean isInCache;
+  private final NameFinder.Scope scope;
   private final boolean expectsLostStores;
   private final Progress progress;
   private final ExecutorService readers =
@@ -86,7 +86,7 @@ public final class TreeSaver implements AutoCloseable {
   public TreeSaver(String directory, Progress progress) throws IOException {
     this.root = FilesAt.openDirectory(directory);
     this.progress = progress;
-    this.isInCache = Caches.isInCache(root);
+    this.scope = NameFinder.Scope.ofTop(root);
     try {
       LostStores.writeBackAll(root);
       this.expectsLostStores = LostStores.mayExist(root);
@@ -136,7 +136,7 @@ public final class TreeSaver implements AutoCloseable {
   private @Nullable Void find() throws InterruptedException {
     Set<String> known = new HashSet<>();
     for (Progress notes : List.of(progress, new Progress())) {
-      new NameFinder(root, Exclusions.NONE, notes, isInCache, new HashSet<>())
+      new NameFinder(root, Exclusions.NONE, scope, notes)
           .findAll(name -> {
             if (known.add(name)) {
               found.put(new Found(name, readers.submit(() -> start(name))));

@@ -1,11 +1,8 @@
 package io.regionfs.persist;
 
 import io.regionfs.archive.ArchivedFile;
-import io.regionfs.archive.Checksum;
 import io.regionfs.archive.Members;
-import io.regionfs.archive.Segment;
 import io.regionfs.threads.DaemonThreads;
-import java.io.ByteArrayInputStream;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -22,30 +19,17 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Reads the files of a generation and checks them. Small files are read ahead. For one thread. */
+/** The files of a generation. Small files are read ahead. For one thread. */
 final class GenerationReader implements Members, Closeable {
-  private static final int BUFFER_BYTES = 1 << 20;
+  private static final int SMALL_BYTES = 1 << 20;
   private static final int FILES_AHEAD = 32;
-
-  private static final ThreadLocal<byte[]> BYTES =
-      ThreadLocal.withInitial(() -> new byte[BUFFER_BYTES]);
-  private static final ThreadLocal<ByteBuffer> BUFFER =
-      ThreadLocal.withInitial(() -> ByteBuffer.allocateDirect(BUFFER_BYTES));
 
   private final StoredBytes stored;
   private final Predicate<ArchivedFile> skipped;
   private final List<Manifest.Entry> entries;
   private final ExecutorService readers = DaemonThreads.pool(FILES_AHEAD, "regionfs-load");
   private final Map<Integer, Future<byte[]>> ahead = new HashMap<>();
-  private final byte[] bytes = BYTES.get();
-  private final ByteBuffer buffer = BUFFER.get();
   private int index = -1;
-
-  // Of the current file:
-  private @Nullable InputStream in;
-  private Checksum checksum = new Checksum();
-  private long position;
-  private int segment;
 
   /**
    * @param skipped the files that are not worth reading ahead
@@ -72,32 +56,14 @@ final class GenerationReader implements Members, Closeable {
 
   @Override
   public @Nullable ArchivedFile next() throws IOException {
-    closeFile();
     ahead.remove(index++);
-    checksum = new Checksum();
-    position = 0;
-    segment = 0;
     return index < entries.size() ? entries.get(index).file() : null;
   }
 
   @Override
-  public ByteBuffer data(long most) throws IOException {
-    Segment current = entries.get(index).file().segments().get(segment);
-    skipTo(current.offset());
-    int length = (int) Math.min(most, BUFFER_BYTES);
-    read(length);
-    if (position == current.offset() + current.length()) {
-      segment++;
-    }
-    return buffer.clear().put(bytes, 0, length).flip();
-  }
-
-  @Override
-  public void verify() throws IOException {
-    skipTo(entries.get(index).file().size());
-    if (checksum.value() != entries.get(index).checksum()) {
-      throw stored.damaged(entries.get(index), "has a wrong checksum");
-    }
+  public ArchivedFile.Contents contentsOf(ArchivedFile current) {
+    Manifest.Entry entry = entries.get(index);
+    return stored.contentsOf(entry, () -> open(entry));
   }
 
   /** The next cluster of a job has other hosts. */
@@ -106,29 +72,11 @@ final class GenerationReader implements Members, Closeable {
     return false;
   }
 
-  private void skipTo(long offset) throws IOException {
-    while (position < offset) {
-      read((int) Math.min(offset - position, BUFFER_BYTES));
-    }
-  }
-
-  private void read(int length) throws IOException {
-    stored.requireWanted();
-    if (in == null) {
-      in = open();
-    }
-    if (in.readNBytes(bytes, 0, length) < length) {
-      throw stored.damaged(entries.get(index), "is too short");
-    }
-    checksum.add(ByteBuffer.wrap(bytes, 0, length));
-    position += length;
-  }
-
-  private InputStream open() throws IOException {
+  private Target.Stored open(Manifest.Entry current) throws IOException {
     for (int i = index; i < Math.min(entries.size(), index + FILES_AHEAD); i++) {
       Manifest.Entry entry = entries.get(i);
       if (entry.file().size() > 0
-          && entry.file().size() <= BUFFER_BYTES
+          && entry.file().size() <= SMALL_BYTES
           && !ahead.containsKey(i)
           && !skipped.test(entry.file())) {
         ahead.put(i, readers.submit(() -> readSmall(entry)));
@@ -136,9 +84,7 @@ final class GenerationReader implements Members, Closeable {
     }
     Future<byte[]> small = ahead.get(index);
     try {
-      return small == null
-          ? stored.open(entries.get(index))
-          : new ByteArrayInputStream(small.get());
+      return small == null ? stored.openRanges(current) : new InMemory(small.get());
     } catch (ExecutionException e) {
       throw e.getCause() instanceof IOException cause ? cause : new IOException(e);
     } catch (InterruptedException e) {
@@ -153,17 +99,24 @@ final class GenerationReader implements Members, Closeable {
     }
   }
 
-  private void closeFile() throws IOException {
-    InputStream open = in;
-    in = null;
-    if (open != null) {
-      open.close();
+  private static final class InMemory implements Target.Stored {
+    private final byte[] bytes;
+
+    InMemory(byte[] bytes) {
+      this.bytes = bytes;
     }
+
+    @Override
+    public void fill(ByteBuffer into, long offset) {
+      into.put(bytes, (int) offset, Math.min(into.remaining(), bytes.length - (int) offset));
+    }
+
+    @Override
+    public void close() {}
   }
 
   @Override
-  public void close() throws IOException {
+  public void close() {
     readers.shutdownNow();
-    closeFile();
   }
 }

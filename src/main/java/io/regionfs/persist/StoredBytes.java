@@ -1,8 +1,8 @@
 package io.regionfs.persist;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.archive.ArchivedFile;
 import io.regionfs.archive.Members;
-import io.regionfs.archive.Reservation;
 import io.regionfs.archive.Segment;
 import io.regionfs.archive.snapshot.RangeChecksums;
 import io.regionfs.model.ExtentSet;
@@ -55,11 +55,20 @@ final class StoredBytes {
     return open(entry, target::open);
   }
 
-  Reservation.Contents contentsOf(Manifest.Entry entry) {
-    return new StoredFile(this, entry);
+  ArchivedFile.Contents contentsOf(Manifest.Entry entry) {
+    return contentsOf(entry, () -> openRanges(entry));
   }
 
-  private Target.Stored openRanges(Manifest.Entry entry) throws IOException {
+  /** Opens the stored copy of one file. */
+  interface Opening {
+    Target.Stored open() throws IOException;
+  }
+
+  ArchivedFile.Contents contentsOf(Manifest.Entry entry, Opening opening) {
+    return out -> new StoredFile(this, entry).copy(opening, out);
+  }
+
+  Target.Stored openRanges(Manifest.Entry entry) throws IOException {
     return open(entry, target::openRanges);
   }
 
@@ -106,19 +115,19 @@ final class StoredBytes {
         entry.contents(), (later.file().size() > entry.file().size() ? later : entry).key());
   }
 
-  void requireWanted() throws InterruptedIOException {
+  private void requireWanted() throws InterruptedIOException {
     if (cancelled.getAsBoolean()) {
       throw new InterruptedIOException("interrupted");
     }
   }
 
-  Members.DamagedException damaged(Manifest.Entry entry, String how) {
+  private Members.DamagedException damaged(Manifest.Entry entry, String how) {
     return new Members.DamagedException(
         target + "/" + entry.key() + " " + (missingKeys.contains(entry.key()) ? PRUNED : how));
   }
 
   /** Copies one file of a generation out of the target, its ranges in parallel, and checks it. */
-  private static final class StoredFile implements Reservation.Contents {
+  private static final class StoredFile {
     private static final int BUFFER_BYTES = 1 << 20;
     private static final ThreadLocal<ByteBuffer> BUFFER =
         ThreadLocal.withInitial(() -> ByteBuffer.allocateDirect(BUFFER_BYTES));
@@ -136,11 +145,10 @@ final class StoredBytes {
       }
     }
 
-    @Override
-    public void copyTo(Reservation.Sink out) throws IOException {
+    void copy(Opening opening, ArchivedFile.Sink out) throws IOException {
       long size = entry.file().size();
       if (size > 0) {
-        try (Target.Stored in = stored.openRanges(entry)) {
+        try (Target.Stored in = opening.open()) {
           boolean inOrder = in.needsOrder() || ParallelRanges.MOST_THREADS == 1;
           long rangeBytes = inOrder ? ParallelRanges.UNDIVIDED : ParallelRanges.BYTES;
           if (size > rangeBytes || data.end() < size) {
@@ -154,7 +162,7 @@ final class StoredBytes {
       }
     }
 
-    private void copy(Target.Stored in, long from, long to, Reservation.Sink out)
+    private void copy(Target.Stored in, long from, long to, ArchivedFile.Sink out)
         throws IOException {
       ByteBuffer buffer = BUFFER.get();
       for (long at = from; at < to; at += BUFFER_BYTES) {
@@ -168,7 +176,8 @@ final class StoredBytes {
       }
     }
 
-    private void writeData(ByteBuffer bytes, long offset, Reservation.Sink out) throws IOException {
+    private void writeData(ByteBuffer bytes, long offset, ArchivedFile.Sink out)
+        throws IOException {
       long end = offset + bytes.limit();
       for (long at = data.nextMember(offset); at >= 0 && at < end; ) {
         long to = Math.min(end, data.nextGap(at));

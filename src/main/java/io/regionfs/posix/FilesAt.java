@@ -296,7 +296,8 @@ public final class FilesAt {
 
   /** A path for calls that take no descriptor. */
   private static byte[] whole(int directory, String path) throws SystemCallException {
-    return bytes(directory == AT_FDCWD ? path : "/proc/self/fd/" + directory + "/" + path);
+    boolean isWhole = directory == AT_FDCWD || path.startsWith("/");
+    return bytes(isWhole ? path : "/proc/self/fd/" + directory + "/" + path);
   }
 
   /** The names of the extended attributes. Empty if the filesystem has none. */

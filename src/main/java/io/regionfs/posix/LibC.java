@@ -89,6 +89,8 @@ public interface LibC {
 
   int flock(int fd, int operation);
 
+  int syncfs(int fd);
+
   int unlink(long path);
 
   int fstatfs(int fd, long answer);

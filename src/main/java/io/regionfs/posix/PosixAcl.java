@@ -11,9 +11,24 @@ public final class PosixAcl {
   private static final int USER = 2;
   private static final int GROUP_OBJ = 4;
   private static final int GROUP = 8;
+  private static final int MASK = 0x10;
+  private static final int OTHER = 0x20;
   private static final int NOT_OWNER = 077;
 
   private PosixAcl() {}
+
+  /** The ACL without what the mode denies to the group and to others. */
+  public static byte[] limitedTo(int mode, byte[] acl) {
+    ByteBuffer entries = ByteBuffer.wrap(acl.clone()).order(ByteOrder.LITTLE_ENDIAN);
+    int groupClass = GROUP_OBJ;
+    for (int at = acl.length - Long.BYTES; at >= Integer.BYTES; at -= Long.BYTES) {
+      int tag = entries.getShort(at); // in ascending order
+      groupClass = tag == MASK ? MASK : groupClass;
+      int allowed = tag == OTHER ? mode : tag == groupClass ? mode >> 3 : 7;
+      entries.putShort(at + Short.BYTES, (short) (entries.getShort(at + Short.BYTES) & allowed));
+    }
+    return entries.array();
+  }
 
   /**
    * The mode without each bit of the group and of others that the ACL denies to any of them.

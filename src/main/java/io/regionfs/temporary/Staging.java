@@ -133,9 +133,9 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
     note.accept(
         agents.all(
             "copying directories", hosts.subList(0, 1), AgentCall.COPY, host -> directories));
-    var newest = new AgentCall.Share(to, TreeCopy.together(tree.newest()));
+    var all = new AgentCall.Share(to, TreeCopy.together(tree.names()));
     agents.all(
-        "ordering change times", hosts.subList(0, 1), AgentCall.ORDER_CHANGE_TIMES, host -> newest);
+        "ordering change times", hosts.subList(0, 1), AgentCall.ORDER_CHANGE_TIMES, host -> all);
     if (records) {
       recordInput(plan, share, tree.directories());
     }

@@ -80,8 +80,7 @@ public final class SampleTree {
     FilesAt.setTimes(root, "a", null, Instant.parse("2011-12-13T14:15:16Z"));
   }
 
-  private static void write(int root, String name, long offset, byte[] bytes)
-      throws SystemCallException {
+  static void write(int root, String name, long offset, byte[] bytes) throws SystemCallException {
     int file = FilesAt.open(root, name, FilesAt.O_WRONLY | LibC.O_CREAT, 0644);
     long buffer = Memory.allocate(Math.max(1, bytes.length));
     try {
@@ -101,7 +100,7 @@ public final class SampleTree {
     }
   }
 
-  private static void resize(int root, String name, long size) throws SystemCallException {
+  static void resize(int root, String name, long size) throws SystemCallException {
     int file = FilesAt.open(root, name, FilesAt.O_WRONLY, 0);
     try {
       if (LibC.INSTANCE.ftruncate(file, size) < 0) {
@@ -117,7 +116,7 @@ public final class SampleTree {
     int root = FilesAt.openDirectory(path(directory));
     try {
       List<String> lines = new ArrayList<>();
-      describe(root, ".", lines);
+      describe(root, ".", ".", lines);
       Collections.sort(lines);
       return lines;
     } finally {
@@ -125,10 +124,10 @@ public final class SampleTree {
     }
   }
 
-  private static void describe(int root, String name, List<String> lines)
+  private static void describe(int root, String name, String path, List<String> lines)
       throws SystemCallException {
     FileStat stat = FilesAt.stat(root, name);
-    StringBuilder line = new StringBuilder(name);
+    StringBuilder line = new StringBuilder(path);
     line.append(" mode %o owner %d:%d".formatted(stat.mode(), stat.uid(), stat.gid()))
         .append(" device " + stat.major() + ":" + stat.minor())
         .append(" modified " + stat.modified());
@@ -152,7 +151,7 @@ public final class SampleTree {
       int opened = FilesAt.open(root, name, LibC.O_RDONLY | LibC.O_DIRECTORY, 0);
       try {
         for (FilesAt.Entry entry : FilesAt.list(opened)) {
-          describe(root, name + "/" + entry.name(), lines);
+          describe(opened, entry.name(), path + "/" + entry.name(), lines);
         }
       } finally {
         LibC.INSTANCE.close(opened);

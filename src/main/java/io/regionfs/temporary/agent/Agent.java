@@ -79,7 +79,7 @@ public final class Agent {
   private final Map<String, Handler<Object, Object>> handlers = new HashMap<>();
   private final AtomicLong progress = new AtomicLong();
   private final PortProbe ports = new PortProbe();
-  private final TreeCopy copier = new TreeCopy(progress);
+  private final TreeCopy copier = new TreeCopy(progress::addAndGet);
   private volatile @Nullable HostShare share;
   private final ShareEnd shareEnd = new ShareEnd();
   private volatile AgentCall.@Nullable Watchdog watchdog;
@@ -171,7 +171,7 @@ public final class Agent {
     answer(AgentCall.FINGERPRINT, path -> Fingerprint.of(Path.of(path.text())));
     answer(AgentCall.LIST, source -> whileMounted(copier::list, source));
     answer(AgentCall.COPY, request -> whileMounted(copier::copy, request));
-    perform(AgentCall.ORDER_CHANGE_TIMES, TreeCopy::orderChangeTimes);
+    perform(AgentCall.ORDER_CHANGE_TIMES, copier::orderChangeTimes);
     answer(AgentCall.RECORD, files -> whileMounted(changes::record, files));
     perform(AgentCall.STORE_INPUT, work::store);
     answer(AgentCall.INPUT, none -> work.input());
@@ -184,18 +184,12 @@ public final class Agent {
     answer(AgentCall.NARROW, request -> whileMounted(copier::narrow, request));
     answer(
         AgentCall.FINISH_DIRECTORIES, request -> whileMounted(copier::finishDirectories, request));
-    answer(
-        AgentCall.PREPARE,
-        request ->
-            new TargetTree(request.target())
-                .prepare(request.directories(), progress::incrementAndGet));
-    perform(
-        AgentCall.RESTORE, request -> new TargetTree(request.target()).restore(request.modes()));
+    answer(AgentCall.PREPARE, copier::prepare);
+    perform(AgentCall.RESTORE, TreeCopy::restore);
     answer(
         AgentCall.REMOVED_FILES,
         request ->
-            whileMounted(
-                files -> new RemovedFiles(files).apply(progress::incrementAndGet), request));
+            whileMounted(files -> RemovedFiles.apply(files, progress::incrementAndGet), request));
   }
 
   private <Q, R> void answer(AgentCall<Q, R> call, Handler<Q, R> handler) {

@@ -5,6 +5,7 @@ import io.regionfs.admin.NodeStatus;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -200,7 +201,7 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   public static final AgentCall<Share, Empty> ORDER_CHANGE_TIMES =
       new AgentCall<>("order-change-times", Share.class, Empty.class, LONG);
 
-  /** See {@link DirectoryAttributes}. */
+  /** See {@link StageOutDirectories}. */
   public static final AgentCall<Directories, Copied> FINISH_DIRECTORIES =
       new AgentCall<>("finish-directories", Directories.class, Copied.class, LONG);
 
@@ -391,12 +392,9 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   /**
    * A file with all its hard links. A name is relative, and each of its characters is one byte.
    *
-   * @param dense whether it may have data although it has no blocks. {@code tar --sparse} would
-   *     take it for one hole
    * @param stamp differs in a later listing if the file was written or replaced
    */
-  public record Item(long bytes, boolean dense, List<String> names, String stamp)
-      implements Json.Tuple {}
+  public record Item(long bytes, List<String> names, String stamp) implements Json.Tuple {}
 
   /**
    * Asks for a tree.
@@ -422,7 +420,6 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
    * @param links see {@link MountLinks#changes}
    * @param remarks for the user, each about one link or cache
    * @param vanished the names that were removed while they were listed
-   * @param newest see {@link NewestNames}; empty for a stage-out
    */
   public record Tree(
       List<Item> files,
@@ -430,8 +427,11 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
       List<String> failures,
       Map<String, String> links,
       List<String> remarks,
-      List<String> vanished,
-      List<String> newest) {}
+      List<String> vanished) {
+    public List<String> names() {
+      return Stream.concat(TreeCopy.names(files).stream(), directories.stream()).toList();
+    }
+  }
 
   /**
    * Asks to copy files.
@@ -473,7 +473,7 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   /**
    * A copy that has succeeded.
    *
-   * @param warning of tar, or empty
+   * @param warning about the first attribute that was refused or file that has changed, or empty
    * @param remarks for the user, each about one file
    * @param vanished the names that a stage-in has skipped, because they were removed meanwhile
    */

@@ -1,6 +1,7 @@
 package io.regionfs.temporary.agent;
 
 import io.regionfs.archive.Checksum;
+import io.regionfs.archive.DeepPath;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
@@ -48,7 +49,7 @@ final class FileVersions implements AutoCloseable {
 
   boolean exists(String name) {
     try {
-      return FilesAt.statIfThere(top, name) != null;
+      return DeepPath.call(top, name, FilesAt::statIfThere) != null;
     } catch (SystemCallException e) {
       return false; // it counts as changed
     }
@@ -56,9 +57,10 @@ final class FileVersions implements AutoCloseable {
 
   /** Empty if the file cannot be read. */
   Optional<StagedInput.Version> of(String name) {
-    try {
-      FileStat stat = FilesAt.stat(top, name);
-      return Optional.of(new StagedInput.Version(modified(stat), digest(name, stat)));
+    try (DeepPath at = DeepPath.of(top, name)) {
+      FileStat stat = FilesAt.stat(at.directory(), at.path());
+      return Optional.of(
+          new StagedInput.Version(modified(stat), digest(at.directory(), at.path(), stat)));
     } catch (SystemCallException e) {
       return Optional.empty(); // it counts as changed, and its copy fails with the reason
     }
@@ -66,38 +68,39 @@ final class FileVersions implements AutoCloseable {
 
   /** The time of a directory does not count: it changes with the entries. */
   boolean isUnchanged(String name, StagedInput.Version version) {
-    try {
-      FileStat stat = FilesAt.stat(top, name);
+    try (DeepPath at = DeepPath.of(top, name)) {
+      FileStat stat = FilesAt.stat(at.directory(), at.path());
       return (stat.isDirectory() || modified(stat) == version.modified())
-          && digest(name, stat) == version.digest();
+          && digest(at.directory(), at.path(), stat) == version.digest();
     } catch (SystemCallException e) {
       return false; // its copy fails with the reason
     }
   }
 
-  private long digest(String name, FileStat stat) throws SystemCallException {
+  private long digest(int directory, String name, FileStat stat) throws SystemCallException {
     checksum = new Checksum();
     progress.incrementAndGet();
     add(stat.mode());
     add(stat.uid());
     add(stat.gid());
     if (stat.type() == FileStat.SYMLINK) {
-      add(FilesAt.readLink(top, name).getBytes(StandardCharsets.ISO_8859_1));
+      add(FilesAt.readLink(directory, name).getBytes(StandardCharsets.ISO_8859_1));
     } else {
-      addAttributes(name);
+      addAttributes(directory, name);
     }
     if (stat.isFile()) {
       add(stat.size());
-      addContents(name, stat);
+      addContents(directory, name, stat);
     }
     return stat.isDirectory()
-        ? (rights(top, name) & RIGHTS) | (checksum.value() & ~RIGHTS)
+        ? (rights(directory, name) & RIGHTS) | (checksum.value() & ~RIGHTS)
         : checksum.value();
   }
 
   /** Whether a directory has the mode, the owner and the ACLs of this version. */
-  static boolean hasRightsOf(String path, StagedInput.Version version) throws SystemCallException {
-    return ((rights(FilesAt.AT_FDCWD, path) ^ version.digest()) & RIGHTS) == 0;
+  static boolean hasRightsOf(int directory, String path, StagedInput.Version version)
+      throws SystemCallException {
+    return ((rights(directory, path) ^ version.digest()) & RIGHTS) == 0;
   }
 
   private static long rights(int directory, String name) throws SystemCallException {
@@ -116,10 +119,10 @@ final class FileVersions implements AutoCloseable {
     return sum.value();
   }
 
-  private void addAttributes(String name) throws SystemCallException {
-    for (String attribute : FilesAt.xattrNames(top, name).stream().sorted().toList()) {
+  private void addAttributes(int directory, String name) throws SystemCallException {
+    for (String attribute : FilesAt.xattrNames(directory, name).stream().sorted().toList()) {
       byte[] value =
-          attribute.startsWith("user.regionfs.") ? null : FilesAt.xattr(top, name, attribute);
+          attribute.startsWith("user.regionfs.") ? null : FilesAt.xattr(directory, name, attribute);
       if (value != null) {
         add(attribute.getBytes(StandardCharsets.ISO_8859_1));
         add(value);
@@ -128,8 +131,8 @@ final class FileVersions implements AutoCloseable {
   }
 
   /** Blocks of zeros add nothing, so it does not matter which of them are holes. */
-  private void addContents(String name, FileStat stat) throws SystemCallException {
-    int file = FilesAt.open(top, name, LibC.O_RDONLY | FilesAt.O_NOFOLLOW, 0);
+  private void addContents(int directory, String name, FileStat stat) throws SystemCallException {
+    int file = FilesAt.open(directory, name, LibC.O_RDONLY | FilesAt.O_NOFOLLOW, 0);
     try {
       for (long at = 0; at < stat.size(); at = nextData(file, at + BUFFER, stat.size())) {
         int bytes = (int) Math.min(BUFFER, stat.size() - at);

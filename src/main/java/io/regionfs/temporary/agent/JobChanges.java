@@ -24,9 +24,9 @@ import java.util.concurrent.atomic.AtomicLong;
 record JobChanges(AtomicLong progress) {
 
   /** The versions of these files now. Hard links are read once. */
-  StagedInput record(AgentCall.Share share) throws IOException, InterruptedException {
+  StagedInput record(AgentCall.Share share) throws IOException {
     Map<String, StagedInput.Version> all = new HashMap<>();
-    TreeCopy.inStreams(share.items(), items -> record(share.directory(), items))
+    TreeCopy.inBatches(share.items(), items -> record(share.directory(), items))
         .forEach(all::putAll);
     return new StagedInput(share.directory(), all);
   }
@@ -51,10 +51,10 @@ record JobChanges(AtomicLong progress) {
   }
 
   /** Those of the request's items that have to be copied, in their order. */
-  AgentCall.Selected select(AgentCall.Copy request) throws IOException, InterruptedException {
+  AgentCall.Selected select(AgentCall.Copy request) throws IOException {
     AgentCall.Selected all = new AgentCall.Selected(new ArrayList<>(), new ArrayList<>());
     for (AgentCall.Selected part :
-        TreeCopy.inStreams(request.items(), items -> select(request, items))) {
+        TreeCopy.inBatches(request.items(), items -> select(request, items))) {
       all.items().addAll(part.items());
       all.newer().addAll(part.newer());
     }
@@ -64,11 +64,11 @@ record JobChanges(AtomicLong progress) {
   private AgentCall.Selected select(AgentCall.Copy request, List<AgentCall.Item> items)
       throws IOException {
     AgentCall.Selected selected = new AgentCall.Selected(new ArrayList<>(), new ArrayList<>());
-    TargetTree target = new TargetTree(request.to());
-    try (FileVersions versions = new FileVersions(request.from(), progress)) {
+    try (TargetTree target = new TargetTree(request.to());
+        FileVersions versions = new FileVersions(request.from(), progress)) {
       for (AgentCall.Item item : items) {
         if (!request.directories() && Journals.hasPair(item.names())) {
-          selectDatabase(request, item, versions, selected);
+          selectDatabase(request, item, target, versions, selected);
           continue;
         }
         List<String> names = new ArrayList<>();
@@ -78,7 +78,7 @@ record JobChanges(AtomicLong progress) {
           if (staged == null || isChanged(request, name, versions) || hidesNames(request, name)) {
             names.add(name);
           } else if (request.input().isTarget()) {
-            // A new hard link needs its file in the same archive.
+            // A new hard link needs its file in the same item.
             if (item.names().size() > 1 && target.find(name).filter(staged::has).isPresent()) {
               links.add(name);
             }
@@ -90,7 +90,7 @@ record JobChanges(AtomicLong progress) {
         }
         if (!names.isEmpty()) {
           names.addAll(links);
-          selected.items().add(new AgentCall.Item(item.bytes(), item.dense(), names, item.stamp()));
+          selected.items().add(new AgentCall.Item(item.bytes(), names, item.stamp()));
         }
       }
     }
@@ -101,9 +101,9 @@ record JobChanges(AtomicLong progress) {
   private static void selectDatabase(
       AgentCall.Copy request,
       AgentCall.Item item,
+      TargetTree target,
       FileVersions versions,
       AgentCall.Selected selected) {
-    TargetTree target = new TargetTree(request.to());
     Map<String, StagedInput.Version> staged = request.input().versions();
     if (item.names().stream().anyMatch(name -> isChanged(request, name, versions))) {
       selected.items().add(item);

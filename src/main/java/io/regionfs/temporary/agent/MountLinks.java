@@ -1,6 +1,7 @@
 package io.regionfs.temporary.agent;
 
 import io.regionfs.archive.Caches;
+import io.regionfs.archive.DeepPath;
 import io.regionfs.model.DatabaseJournals;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
@@ -68,7 +69,7 @@ final class MountLinks {
   Optional<String> decide(String name, String root) {
     String path = top + name.substring(1);
     try {
-      String text = FilesAt.readLink(FilesAt.AT_FDCWD, path);
+      String text = DeepPath.call(FilesAt.AT_FDCWD, path, FilesAt::readLink);
       if (!text.startsWith("/") && (staysBelow(root, name, text) || isAsInOrigin(name, text))) {
         return Optional.empty();
       }
@@ -83,7 +84,7 @@ final class MountLinks {
       }
       return Optional.empty();
     } catch (SystemCallException e) {
-      if (e.errno() == Errno.EIO.code()) {
+      if (e.errno() == Errno.EIO.code() || e.errno() == Errno.ENAMETOOLONG.code()) {
         remark(name, "cannot be followed: " + e.getMessage());
       }
       return Optional.empty(); // nothing can be read behind it
@@ -180,7 +181,9 @@ final class MountLinks {
   }
 
   static String realPath(String path) throws SystemCallException {
-    int file = FilesAt.open(FilesAt.AT_FDCWD, path, FilesAt.O_PATH, 0);
+    int file =
+        DeepPath.call(
+            FilesAt.AT_FDCWD, path, (at, rest) -> FilesAt.open(at, rest, FilesAt.O_PATH, 0));
     try {
       return FilesAt.readLink(FilesAt.AT_FDCWD, "/proc/self/fd/" + file);
     } finally {

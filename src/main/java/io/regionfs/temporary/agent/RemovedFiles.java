@@ -1,6 +1,7 @@
 package io.regionfs.temporary.agent;
 
 import io.regionfs.archive.Caches;
+import io.regionfs.archive.DeepPath;
 import io.regionfs.archive.EvictionAttributes;
 import io.regionfs.archive.RemovalList;
 import io.regionfs.model.Errno;
@@ -27,12 +28,19 @@ final class RemovedFiles {
   private final AgentCall.Removed done =
       new AgentCall.Removed(new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
 
-  RemovedFiles(AgentCall.Removal request) {
+  private RemovedFiles(AgentCall.Removal request, TargetTree target) {
     this.request = request;
-    this.target = new TargetTree(request.to());
+    this.target = target;
   }
 
-  AgentCall.Removed apply(Runnable progress) {
+  static AgentCall.Removed apply(AgentCall.Removal request, Runnable progress)
+      throws SystemCallException {
+    try (TargetTree target = new TargetTree(request.to())) {
+      return new RemovedFiles(request, target).apply(progress);
+    }
+  }
+
+  private AgentCall.Removed apply(Runnable progress) {
     // The entries of a directory come before it.
     for (String name :
         request.versions().keySet().stream().sorted(Comparator.reverseOrder()).toList()) {
@@ -68,7 +76,8 @@ final class RemovedFiles {
   /** A listing lacks the origin's files, one of which may have taken the staged-in one's place. */
   private boolean isOfCache(String name) {
     try {
-      return Caches.isOfOrigin(FilesAt.AT_FDCWD, NativeText.of(request.from()) + name.substring(1));
+      String path = NativeText.of(request.from()) + name.substring(1);
+      return DeepPath.call(FilesAt.AT_FDCWD, path, Caches::isOfOrigin);
     } catch (SystemCallException e) {
       return e.errno() != Errno.ENOENT.code() && e.errno() != Errno.ENOTDIR.code();
     }

@@ -2,6 +2,10 @@ package io.regionfs.temporary.agent;
 
 import io.regionfs.archive.Audience;
 import io.regionfs.archive.Caches;
+import io.regionfs.archive.DeepPath;
+import io.regionfs.archive.DirectorySink;
+import io.regionfs.archive.FileNames;
+import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
 import io.regionfs.posix.LibC;
@@ -20,8 +24,6 @@ import org.jspecify.annotations.Nullable;
  * TreeCopy}. For one thread.
  */
 final class TargetRights {
-  private static final int PERMISSIONS = 07777;
-  private static final int OTHERS = 07;
 
   private final AgentCall.Copy request;
   private final TargetTree target;
@@ -29,14 +31,19 @@ final class TargetRights {
   /** By directory. */
   private final Map<String, Audience> reaches = new HashMap<>();
 
-  TargetRights(AgentCall.Copy request) {
+  TargetRights(AgentCall.Copy request, TargetTree target) {
     this.request = request;
-    this.target = new TargetTree(request.to());
+    this.target = target;
   }
 
   /** The path of a name in the source. */
   String source(String name) {
     return NativeText.of(request.from()) + name.substring(1);
+  }
+
+  private <T extends @Nullable Object> T inSource(String name, DeepPath.Call<T> call)
+      throws SystemCallException {
+    return DeepPath.call(FilesAt.AT_FDCWD, source(name), call);
   }
 
   /**
@@ -53,7 +60,9 @@ final class TargetRights {
         return Optional.empty();
       }
       int old = inTarget(name).mode();
-      reachIn(name).close(FilesAt.AT_FDCWD, target.path(name));
+      Audience reach = reachIn(name);
+      DirectorySink.Place place = target.place(name);
+      reach.close(place.directory(), place.name());
       reaches.remove(name);
       return Optional.of(
           "%s now has mode %o instead of %o, because it gets files that were private"
@@ -64,7 +73,8 @@ final class TargetRights {
   }
 
   private boolean hasEntryThatRelies(String name) throws SystemCallException {
-    int directory = FilesAt.openDirectory(source(name));
+    int flags = LibC.O_RDONLY | LibC.O_DIRECTORY;
+    int directory = inSource(name, (parent, path) -> FilesAt.open(parent, path, flags, 0));
     try {
       for (FilesAt.Entry entry : Caches.list(directory).entries()) {
         FileStat stat = FilesAt.statIfThere(directory, entry.name());
@@ -81,71 +91,43 @@ final class TargetRights {
   /**
    * Narrows the copy of a file, which only its owner can reach so far. It also stays closed to
    * those who could not read the file that it replaces, unless the job has had that file.
+   *
+   * @param replaced what has the name in the target
+   * @param directory that has the copy, under the last part of the name
    */
-  void protect(String name, String copy) throws SystemCallException {
+  void protect(String name, FileStat source, @Nullable FileStat replaced, int directory)
+      throws SystemCallException {
+    Audience reach = reachIn(TreeCopy.parent(name));
     boolean isFollowed = request.input().follows(name);
-    String original = isFollowed ? MountLinks.realPath(source(name)) : source(name);
-    FileStat stat = FilesAt.stat(original);
-    if (stat.type() == FileStat.SYMLINK || (stat.mode() & Audience.NOT_OWNER) == 0) {
+    boolean replaces = replaced != null && replaced.isFile() && !isStaged(name);
+    if (source.type() == FileStat.SYMLINK
+        || (source.mode() & Audience.NOT_OWNER) == 0
+        || (reach.equals(Audience.EVERYBODY) && !isFollowed && !replaces)) {
       return;
     }
-    int mode = Audience.of(stat).keepGroup(FilesAt.AT_FDCWD, copy);
-    if (acl(original) != null && acl(copy) == null) {
-      mode &= audience(original).mode();
-    }
-    Audience copied = Audience.ofCopy(FilesAt.AT_FDCWD, copy);
-    mode &= limitOf(name, copied);
+    String copy = FileNames.last(name);
+    Audience copied = Audience.ofCopy(directory, copy);
+    int mode = reach.limit(copied);
     if (isFollowed) {
-      mode &= hiding(original).limit(copied);
+      mode &= hiding(MountLinks.realPath(source(name))).limit(copied);
     }
-    FileStat replaced = isStaged(name) ? null : target.find(name).orElse(null);
-    if (replaced != null && replaced.isFile()) {
-      mode &= audience(target.path(name)).who(Audience.READ).limit(Audience.of(FilesAt.stat(copy)));
+    if (replaces) {
+      Audience readers = target.call(name, Audience::ofSource).who(Audience.READ);
+      mode &= readers.limit(Audience.of(FilesAt.stat(directory, copy)));
     }
-    setIfNarrower(copy, copied.mode(), mode);
-  }
-
-  /**
-   * Keeps the group of a staged-in file, which decides who may read its copies later. Directories
-   * always keep it, because new files may inherit it.
-   */
-  void keepGroup(String name) {
     try {
-      FileStat copied = FilesAt.stat(target.path(name));
-      if (copied.type() == FileStat.SYMLINK
-          || (!copied.isDirectory() && (copied.mode() >> 3 & OTHERS) == (copied.mode() & OTHERS))) {
-        return;
-      }
-      Audience original = Audience.of(FilesAt.stat(source(name)));
-      if (!copied.isDirectory() || !original.giveGroup(FilesAt.AT_FDCWD, target.path(name))) {
-        setIfNarrower(
-            target.path(name),
-            copied.mode(),
-            original.keepGroup(FilesAt.AT_FDCWD, target.path(name)));
+      if ((copied.mode() & ~mode) != 0) {
+        FilesAt.setMode(directory, copy, copied.mode() & mode);
       }
     } catch (SystemCallException e) {
-      return; // it has vanished, which the stage-in reports
-    }
-  }
-
-  private static void setIfNarrower(String path, int now, int mode) throws SystemCallException {
-    int refused = now & Audience.NOT_OWNER & ~mode;
-    try {
-      if (refused != 0) {
-        FilesAt.setMode(FilesAt.AT_FDCWD, path, now & PERMISSIONS & ~refused);
-      }
-    } catch (SystemCallException e) {
-      if (!DirectoryAttributes.isRefusal(e)) { // else the target has no modes, and tar has warned
+      // A target without modes has refused the first mode too, and the user is warned of that.
+      if (!CopyNotes.isRefusal(e.errno()) || e.errno() == Errno.ENOSPC.code()) {
         throw e;
       }
     }
   }
 
-  /** A mask for the mode of this name's copy. */
-  int limitOf(String name, Audience copy) throws SystemCallException {
-    return reachIn(TreeCopy.parent(name)).limit(copy);
-  }
-
+  /** The users whom the entries of this directory's copy may admit. */
   Audience reachIn(String directory) throws SystemCallException {
     Audience reach = reaches.get(directory);
     if (reach == null) {
@@ -153,7 +135,7 @@ final class TargetRights {
       FileStat found = target.find(directory).orElse(null);
       if (found != null) {
         if (!hasRightsOfSource(directory, found)) {
-          reach = reach.through(audience(source(directory) + "/."));
+          reach = reach.through(inSource(directory + "/.", Audience::ofSource));
         }
         reach = reach.behind(inTarget(directory));
       }
@@ -163,15 +145,16 @@ final class TargetRights {
   }
 
   private Audience inTarget(String name) throws SystemCallException {
-    return Audience.ofCopy(FilesAt.AT_FDCWD, target.path(name));
+    return target.call(name, Audience::ofCopy);
   }
 
   /** Where a directory has come from, it is as open as its owner wants it. */
   private boolean hasRightsOfSource(String name, FileStat found) throws SystemCallException {
-    String path = source(name) + "/.";
+    String directory = name + "/."; // it may stand for a link
     return (isStaged(name) && !hasChangedRights(name))
-        || (Audience.of(found).equals(Audience.of(FilesAt.stat(path)))
-            && Arrays.equals(acl(path), acl(target.path(name))));
+        || (Audience.of(found).equals(Audience.of(inSource(directory, FilesAt::stat)))
+            && Arrays.equals(
+                inSource(directory, TargetRights::acl), target.call(name, TargetRights::acl)));
   }
 
   /** Whether the directory was staged in, and the job has changed its mode, owner or ACLs. */
@@ -179,8 +162,8 @@ final class TargetRights {
     StagedInput.Version staged = request.input().versions().get(name);
     return staged != null
         && !request.input().follows(name)
-        && !Caches.isOfOrigin(FilesAt.AT_FDCWD, source(name))
-        && !FileVersions.hasRightsOf(source(name), staged);
+        && !inSource(name, Caches::isOfOrigin)
+        && !inSource(name, (parent, path) -> FileVersions.hasRightsOf(parent, path, staged));
   }
 
   private boolean isStaged(String name) {
@@ -208,17 +191,13 @@ final class TargetRights {
       for (String at = TreeCopy.parent(real);
           MountLinks.isAtOrBelow(at, mount) && !MountLinks.isAtOrBelow(other, at);
           at = TreeCopy.parent(at)) {
-        reach = reach.through(audience(at));
+        reach = reach.through(Audience.ofSource(FilesAt.AT_FDCWD, at));
       }
     }
     return reach;
   }
 
-  static Audience audience(String path) throws SystemCallException {
-    return Audience.ofSource(FilesAt.AT_FDCWD, path);
-  }
-
-  static byte @Nullable [] acl(String path) throws SystemCallException {
-    return FilesAt.xattr(FilesAt.AT_FDCWD, path, PosixAcl.ACCESS);
+  private static byte @Nullable [] acl(int directory, String path) throws SystemCallException {
+    return FilesAt.xattr(directory, path, PosixAcl.ACCESS);
   }
 }

@@ -1,6 +1,10 @@
 package io.regionfs.temporary.agent;
 
 import io.regionfs.admin.CommandException;
+import io.regionfs.archive.DeepPath;
+import io.regionfs.archive.DirectorySink;
+import io.regionfs.archive.FileNames;
+import io.regionfs.archive.Progress;
 import io.regionfs.model.DatabaseJournals;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
@@ -8,55 +12,85 @@ import io.regionfs.posix.LibC;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
 import java.util.ArrayList;
-import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The directory into which a stage-out copies. No symbolic link below it is followed: it could lead
- * to files whose names the cluster never had. Names are as in {@link TreeCopy}. For one thread.
+ * The directory into which staging copies, with what a stage-out asks of the files that are there.
+ * Names are as in {@link TreeCopy}. For one thread.
  */
-final class TargetTree {
+final class TargetTree implements AutoCloseable {
   private static final int OWNER = 0700;
   private static final int PERMISSIONS = 07777;
 
   private final String top;
-  private final Map<String, Boolean> directories = new HashMap<>();
+  private final int root;
+  private final Progress progress = new Progress();
+  private final DirectorySink sink;
 
-  TargetTree(String directory) {
-    top = NativeText.of(directory);
+  TargetTree(String directory) throws SystemCallException {
+    this(directory, false);
   }
 
-  /** As system calls take it. */
-  String path(String name) {
-    return top + "/" + name;
+  /**
+   * @param isMount whether it is the cluster's
+   */
+  TargetTree(String directory, boolean isMount) throws SystemCallException {
+    top = directory;
+    try {
+      String path = NativeText.of(directory) + "/.";
+      var _ = FilesAt.stat(FilesAt.AT_FDCWD, path, true); // NFS forgets entries that are outdated
+      root = FilesAt.open(FilesAt.AT_FDCWD, path, FilesAt.O_PATH, 0);
+    } catch (SystemCallException e) {
+      throw new SystemCallException(e.errno(), directory + ": " + e.getMessage());
+    }
+    sink = DirectorySink.shared(root, isMount, progress);
+  }
+
+  DirectorySink sink() {
+    return sink;
+  }
+
+  Progress progress() {
+    return progress;
+  }
+
+  /** A line for each unfinished copy that could not be removed. */
+  List<String> leftovers() {
+    return progress.problems().stream()
+        .map(problem -> top + "/" + problem.file() + ": " + problem.reason())
+        .toList();
+  }
+
+  /** It is valid until the next call of this tree. */
+  DirectorySink.Place place(String name) throws SystemCallException {
+    return sink.place(name, false);
+  }
+
+  <T extends @Nullable Object> T call(String name, DeepPath.Call<T> call)
+      throws SystemCallException {
+    DirectorySink.Place place = place(name);
+    return call.on(place.directory(), place.name());
   }
 
   String shown(String name) {
-    return NativeText.shown(top + name.substring(1));
+    return CopyNotes.shown(top, name);
   }
 
   /** Empty also if one of its parents is no directory. */
   Optional<FileStat> find(String name) {
     try {
-      // A fresh look at each parent makes NFS forget entries that another host has replaced.
-      return name.equals(".") || isDirectory(TreeCopy.parent(name))
-          ? Optional.of(FilesAt.stat(FilesAt.AT_FDCWD, path(name), true))
-          : Optional.empty();
+      return Optional.of(call(name, (directory, last) -> FilesAt.stat(directory, last, true)));
     } catch (SystemCallException e) {
       return Optional.empty(); // if it is not just missing, writing it fails with the reason
     }
   }
 
-  /** The answer is remembered. */
   boolean isDirectory(String name) {
-    Boolean known = directories.get(name);
-    if (known == null) {
-      known = find(name).filter(FileStat::isDirectory).isPresent();
-      directories.put(name, known);
-    }
-    return known;
+    return find(name).filter(FileStat::isDirectory).isPresent();
   }
 
   /**
@@ -74,13 +108,16 @@ final class TargetTree {
             new ArrayList<>(),
             new ArrayList<>());
     noteJournals(".", done);
+    Set<String> failed = new HashSet<>();
     for (String name : names) {
       try {
-        if (isDirectory(TreeCopy.parent(name))) {
+        if (failed.contains(TreeCopy.parent(name))) {
+          failed.add(name);
+        } else {
           prepare(name, done);
-          directories.put(name, true);
         }
       } catch (SystemCallException e) {
+        failed.add(name);
         done.failures().add("cannot write " + shown(name) + ": " + e.getMessage());
       }
       progress.run();
@@ -104,7 +141,8 @@ final class TargetTree {
                   .formatted(shown(name), shown(setAside(name))));
     }
     try {
-      FilesAt.makeDirectory(FilesAt.AT_FDCWD, path(name), OWNER);
+      DirectorySink.Place place = place(name);
+      FilesAt.makeDirectory(place.directory(), place.name(), OWNER);
       done.made().add(name);
     } catch (SystemCallException e) {
       if (find(name).filter(FileStat::isDirectory).isEmpty()) { // else another job was faster
@@ -125,7 +163,8 @@ final class TargetTree {
 
   /** The names in a directory. */
   List<String> entries(String name) throws SystemCallException {
-    int directory = FilesAt.openDirectory(path(name));
+    int flags = LibC.O_RDONLY | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW;
+    int directory = call(name, (parent, last) -> FilesAt.open(parent, last, flags, 0));
     try {
       return FilesAt.list(directory).stream().map(entry -> name + "/" + entry.name()).toList();
     } finally {
@@ -136,20 +175,22 @@ final class TargetTree {
   /** Also from a directory that is read-only. */
   void remove(String name, boolean isDirectory) throws SystemCallException {
     String parent = TreeCopy.parent(name);
-    int mode = FilesAt.stat(path(parent)).mode();
+    int mode = FilesAt.stat(place(name).directory(), "").mode();
     boolean unlocked = (mode & OWNER) != OWNER && trySetMode(parent, mode | OWNER);
     try {
-      FilesAt.remove(FilesAt.AT_FDCWD, path(name), isDirectory);
+      DirectorySink.Place place = place(name);
+      FilesAt.remove(place.directory(), place.name(), isDirectory);
     } finally {
       if (unlocked) {
-        FilesAt.setMode(FilesAt.AT_FDCWD, path(parent), mode & PERMISSIONS);
+        setMode(parent, mode);
       }
     }
   }
 
-  /** Replaces a file of the new name. */
+  /** Replaces a file of the new name, which is in the same directory. */
   void rename(String name, String newName) throws SystemCallException {
-    FilesAt.rename(FilesAt.AT_FDCWD, path(name), FilesAt.AT_FDCWD, path(newName), true);
+    DirectorySink.Place old = place(name);
+    FilesAt.rename(old.directory(), old.name(), old.directory(), FileNames.last(newName), true);
   }
 
   /** Gives directories the modes that they had before {@link #prepare}, the deepest first. */
@@ -162,10 +203,15 @@ final class TargetTree {
     }
   }
 
+  private void setMode(String name, int mode) throws SystemCallException {
+    DirectorySink.Place place = place(name);
+    FilesAt.setMode(place.directory(), place.name(), mode & PERMISSIONS);
+  }
+
   /** Another user's directory may be writable for this one, whatever its owner may do. */
   private boolean trySetMode(String name, int mode) {
     try {
-      FilesAt.setMode(FilesAt.AT_FDCWD, path(name), mode & PERMISSIONS);
+      setMode(name, mode);
       return true;
     } catch (SystemCallException e) {
       return false;
@@ -187,5 +233,11 @@ final class TargetTree {
         return backup;
       }
     }
+  }
+
+  @Override
+  public void close() {
+    sink.close();
+    LibC.INSTANCE.close(root);
   }
 }

@@ -2,87 +2,104 @@ package io.regionfs.temporary.agent;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.archive.ChangeTimes;
+import io.regionfs.archive.MountAttributes;
+import io.regionfs.archive.copy.HardLinks;
+import io.regionfs.archive.copy.UnreadableException;
+import io.regionfs.archive.snapshot.Workers;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.model.Errno;
-import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
+import io.regionfs.posix.LibC;
 import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SystemCallException;
 import io.regionfs.posix.mounts.MountTable;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Optional;
-import java.util.Queue;
+import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.ConcurrentSkipListSet;
-import java.util.concurrent.Future;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.stream.Collectors;
+import java.util.function.LongConsumer;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
- * Copies a share of a tree with GNU tar, which knows sparse files, hard links, ACLs and extended
- * attributes. Names are bytes: each is a string in ISO 8859-1.
+ * A host's part of a stage-in or a stage-out. It cuts its share into batches, and has {@link
+ * Workers} pass each name to a {@link CopyWorker.Policy}. Names begin with {@code ./}, and are
+ * bytes: each is a string in ISO 8859-1.
  */
 public final class TreeCopy {
-  /** How many copies run side by side on a host. Small files mostly wait for a server. */
-  private static final int STREAMS = 4;
-
   /** Making a file takes about as long as copying so many bytes. */
   private static final long FILE_BYTES = 256 << 10;
 
-  /** So much is copied by one tar. It bounds the room that unfinished copies take. */
-  private static final long BATCH_BYTES = 1 << 30;
+  /** The work of a batch, and the size from which a file is large. */
+  private static final long BATCH_BYTES = 64 << 20;
+
+  /** Small files mostly wait for a server, so even a few are spread over all workers. */
+  private static final int LEAST_BATCHES = 16;
+
+  /** It bounds the room that unfinished copies take, and the streams that a disk has to serve. */
+  private static final int MOST_LARGE_FILES = 4;
 
   private static final int ATTEMPTS = 4;
-  private static final int MOST_NAMED = 100;
-  private static final int PRIVATE = 0700;
 
-  private final AtomicLong progress;
-  private final TarPipe tar;
+  /**
+   * Network filesystems answer ESTALE while other hosts change the same directory. The others come
+   * from a signal, and from a name that has got another type of file between two calls.
+   */
+  private static final Set<Integer> TRANSIENT =
+      Set.of(Errno.ESTALE.code(), Errno.EINTR.code(), Errno.ELOOP.code(), Errno.EINVAL.code());
 
-  /** How many {@link UnfinishedCopies} there are. */
-  private final AtomicInteger unfinished = new AtomicInteger();
+  private static final String INTERRUPTED = "the copy was interrupted";
+
+  private final LongConsumer progress;
+  private final Semaphore largeFiles = new Semaphore(MOST_LARGE_FILES);
+
+  /** How many workers may have unfinished files. */
+  private final AtomicInteger running = new AtomicInteger();
 
   private volatile boolean aborted;
 
+  /** The work for one batch. */
+  interface BatchWork<R> {
+    R run(List<AgentCall.Item> items) throws IOException;
+  }
+
+  private interface PolicyFactory {
+    CopyWorker.Policy of(CopyWorker worker) throws SystemCallException;
+  }
+
+  /** What a policy gets at once. */
+  private record Task(List<String> names, boolean isLarge, HardLinks links) {}
+
   /**
-   * @param progress grows by the bytes that pass
+   * @param progress gets the bytes that pass, and one for each file
    */
-  TreeCopy(AtomicLong progress) {
+  TreeCopy(LongConsumer progress) {
     this.progress = progress;
-    this.tar = new TarPipe(progress);
   }
 
   /** Ends all copies, and gives them a moment to remove their unfinished files. */
   void abort(Duration patience) {
     aborted = true;
     try {
-      HostProcesses.await(
-          () -> {
-            // The node and the replica are children too, and may have to stay.
-            ProcessHandle.current()
-                .children()
-                .filter(child -> child.info().command().orElse("").matches(".*/tar"))
-                .forEach(ProcessHandle::destroyForcibly);
-            return unfinished.get() == 0;
-          },
-          patience);
+      boolean _ = HostProcesses.await(() -> running.get() == 0, patience);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt(); // the process ends anyway
     }
   }
 
-  private void checkNotAborted() {
+  private void onProgress(long bytes) throws InterruptedIOException {
+    progress.accept(bytes);
     if (aborted) {
-      throw new CommandException("the copy was interrupted");
+      throw new InterruptedIOException(INTERRUPTED);
     }
   }
 
@@ -102,50 +119,32 @@ public final class TreeCopy {
     return shares;
   }
 
+  private static double work(List<AgentCall.Item> items) {
+    return items.stream().mapToDouble(item -> item.bytes() + (double) FILE_BYTES).sum();
+  }
+
   /** Directories, each as an item. */
   public static List<AgentCall.Item> items(List<String> directories) {
     return directories.stream().flatMap(name -> together(List.of(name)).stream()).toList();
   }
 
-  /** Directories as one item, so that one tar sets their modes in the right order. */
-  public static List<AgentCall.Item> together(List<String> directories) {
-    return directories.isEmpty()
-        ? List.of()
-        : List.of(new AgentCall.Item(0, false, directories, ""));
+  /** Names as one item, so that one worker takes them in their order. */
+  public static List<AgentCall.Item> together(List<String> names) {
+    return names.isEmpty() ? List.of() : List.of(new AgentCall.Item(0, names, ""));
   }
 
-  /** What the threads of one copy have to report. */
-  private static final class Notes {
-    final Queue<CommandException> failures = new ConcurrentLinkedQueue<>();
-    final Queue<String> remarks = new ConcurrentLinkedQueue<>();
-    final Queue<String> vanished = new ConcurrentLinkedQueue<>();
-
-    /** The files of a stage-out that have not got their names. */
-    final Set<String> missing = new ConcurrentSkipListSet<>();
-  }
-
-  /** The work of one thread. */
-  interface ShareWork<R> {
-    R run(List<AgentCall.Item> items) throws IOException, InterruptedException;
-  }
-
-  /** Shares the items among a few threads. The results are in the items' order. */
-  static <R> List<R> inStreams(List<AgentCall.Item> items, ShareWork<R> work)
-      throws InterruptedException {
-    List<Future<R>> streams =
-        shares(items, STREAMS).stream()
-            .filter(share -> !share.isEmpty())
-            .map(share -> TarPipe.inThread(() -> work.run(share)))
-            .toList();
-    List<R> results = new ArrayList<>();
-    for (Future<R> stream : streams) {
-      results.add(TarPipe.result(stream));
+  /** Works on batches of the items in parallel. The results are in the items' order. */
+  static <R> List<R> inBatches(List<AgentCall.Item> items, BatchWork<R> work) throws IOException {
+    int count = (int) Math.max(LEAST_BATCHES, Math.min(items.size(), work(items) / BATCH_BYTES));
+    List<List<AgentCall.Item>> batches =
+        shares(items, count).stream().filter(batch -> !batch.isEmpty()).toList();
+    Map<Integer, R> results = new ConcurrentSkipListMap<>();
+    try (Workers workers = new Workers()) {
+      workers.forEach(
+          IntStream.range(0, batches.size()).boxed().toList(),
+          number -> results.put(number, work.run(batches.get(number))));
     }
-    return results;
-  }
-
-  private static double work(List<AgentCall.Item> items) {
-    return items.stream().mapToDouble(item -> item.bytes() + (double) FILE_BYTES).sum();
+    return List.copyOf(results.values());
   }
 
   AgentCall.Tree list(AgentCall.Source source) throws IOException {
@@ -153,13 +152,15 @@ public final class TreeCopy {
   }
 
   /** A stage-in need not close a mount that admits only its user. */
-  AgentCall.Copied narrow(AgentCall.Copy request) {
+  AgentCall.Copied narrow(AgentCall.Copy request) throws SystemCallException {
     List<String> remarks = new ArrayList<>();
     if (request.lastCopy() || admitsOtherUsers(Path.of(request.to()))) {
-      TargetRights rights = new TargetRights(request);
-      for (String name : names(request.items())) {
-        rights.narrow(name).ifPresent(remarks::add);
-        progress.incrementAndGet();
+      try (TargetTree target = new TargetTree(request.to())) {
+        TargetRights rights = new TargetRights(request, target);
+        for (String name : names(request.items())) {
+          rights.narrow(name).ifPresent(remarks::add);
+          progress.accept(1);
+        }
       }
     }
     return new AgentCall.Copied("", remarks, List.of());
@@ -172,213 +173,141 @@ public final class TreeCopy {
         .isPresent();
   }
 
-  AgentCall.Copied finishDirectories(AgentCall.Directories request)
-      throws IOException, InterruptedException {
-    DirectoryAttributes attributes = new DirectoryAttributes(request);
-    attributes.apply(progress::incrementAndGet);
-    sync(request.copy().to());
-    if (!attributes.failures().isEmpty()) {
-      throw new CommandException(attributes.failures().get(0));
+  AgentCall.Prepared prepare(AgentCall.Prepare request) throws SystemCallException {
+    try (TargetTree target = new TargetTree(request.target())) {
+      return target.prepare(request.directories(), () -> progress.accept(1));
     }
-    return new AgentCall.Copied(attributes.warning(), List.of(), List.of());
   }
 
-  static void orderChangeTimes(AgentCall.Share newest) throws SystemCallException {
-    ChangeTimes.order(NativeText.of(newest.directory()), names(newest.items()));
+  static void restore(AgentCall.Restore request) throws SystemCallException {
+    try (TargetTree target = new TargetTree(request.target())) {
+      target.restore(request.modes());
+    }
   }
 
-  private static void sync(String directory) throws IOException, InterruptedException {
-    Process sync = TarPipe.start(Path.of(directory), List.of("sync", "-f", "."));
-    Future<String> complaints = TarPipe.complaints(sync);
-    if (sync.waitFor() != 0) {
-      throw new CommandException("cannot write " + directory + ": " + TarPipe.result(complaints));
+  /**
+   * A last copy goes on after a failure, because the cluster may end before anybody can try again.
+   * Its directories must have been {@linkplain #prepare prepared}.
+   */
+  AgentCall.Copied copy(AgentCall.Copy request) throws IOException {
+    PolicyFactory policy = request.lastCopy() ? UnfinishedCopies::new : StageInPolicy::new;
+    return run(request, policy, new CopyNotes(request));
+  }
+
+  AgentCall.Copied finishDirectories(AgentCall.Directories request) throws IOException {
+    Set<String> made = Set.copyOf(request.made());
+    CopyNotes notes = new CopyNotes(request.copy());
+    try (TargetTree target = new TargetTree(request.copy().to())) {
+      TargetRights rights = new TargetRights(request.copy(), target);
+      for (String name :
+          Stream.concat(Stream.of("."), names(request.copy().items()).stream()).toList()) {
+        try {
+          StageOutDirectories.keepHiddenNames(name, target, rights);
+        } catch (IOException e) {
+          notes.fail("cannot write " + target.shown(name) + ": " + e.getMessage());
+        }
+        progress.accept(1);
+      }
+    }
+    return run(request.copy(), worker -> new StageOutDirectories(worker, made), notes);
+  }
+
+  void orderChangeTimes(AgentCall.Share copied) throws SystemCallException {
+    ChangeTimes.order(
+        NativeText.of(copied.directory()), names(copied.items()), () -> progress.accept(1));
+  }
+
+  private AgentCall.Copied run(AgentCall.Copy request, PolicyFactory policy, CopyNotes notes)
+      throws IOException {
+    int source = FilesAt.openDirectory(NativeText.of(request.from()));
+    running.incrementAndGet();
+    try {
+      var _ = inBatches(request.items(), batch -> run(request, source, batch, policy, notes));
+    } catch (InterruptedIOException e) {
+      throw new CommandException(INTERRUPTED, e);
+    } finally {
+      running.decrementAndGet();
+      LibC.INSTANCE.close(source);
+    }
+    if (request.lastCopy() && (request.directories() || !request.items().isEmpty())) {
+      try (TargetTree target = new TargetTree(request.to())) {
+        target.sink().sync();
+      } catch (SystemCallException e) {
+        notes.fail("cannot write " + request.to() + ": " + e.getMessage());
+      }
+    }
+    return notes.reply();
+  }
+
+  /** After a failure the worker starts afresh, because its descriptors may be stale. */
+  private CopyNotes run(
+      AgentCall.Copy request,
+      int source,
+      List<AgentCall.Item> batch,
+      PolicyFactory factory,
+      CopyNotes notes)
+      throws IOException {
+    Deque<Task> left = tasks(request, batch);
+    int attempts = 0;
+    while (!left.isEmpty() && (request.lastCopy() || !notes.hasFailed())) {
+      try (CopyWorker worker = new CopyWorker(request, source, this::onProgress, notes);
+          CopyWorker.Policy policy = factory.of(worker)) {
+        for (; !left.isEmpty(); left.removeFirst()) {
+          run(left.getFirst(), policy);
+          attempts = 0;
+        }
+      } catch (UnreadableException e) {
+        if (!TRANSIENT.contains(e.failure().errno()) || ++attempts == ATTEMPTS) {
+          String reason = MountAttributes.reason(source, e.name(), e.failure());
+          notes.fail("cannot read " + CopyNotes.shown(request.from(), e.name()) + ": " + reason);
+          giveUp(request, left.removeFirst(), notes);
+          attempts = 0;
+        }
+      } catch (SystemCallException e) {
+        if (!TRANSIENT.contains(e.errno()) || ++attempts == ATTEMPTS) {
+          String name = CopyNotes.shown(request.to(), left.getFirst().names.getFirst());
+          notes.fail("cannot write " + name + ": " + e.getMessage());
+          giveUp(request, left.removeFirst(), notes);
+          attempts = 0;
+        }
+      }
+    }
+    return notes;
+  }
+
+  private static void giveUp(AgentCall.Copy request, Task task, CopyNotes notes) {
+    if (request.lastCopy() && !request.directories()) {
+      notes.onMissing(task.names);
+    }
+  }
+
+  /** Subdirectories come before their parent, whose mode may shut this user out. */
+  private static Deque<Task> tasks(AgentCall.Copy request, List<AgentCall.Item> batch) {
+    Deque<Task> tasks = new ArrayDeque<>();
+    for (AgentCall.Item item : batch) {
+      HardLinks links = new HardLinks();
+      List<List<String>> groups =
+          request.lastCopy() && !request.directories()
+              ? Journals.groups(item.names())
+              : item.names().stream().map(List::of).toList();
+      groups.forEach(names -> tasks.add(new Task(names, item.bytes() >= BATCH_BYTES, links)));
+    }
+    return request.directories() ? tasks.reversed() : tasks;
+  }
+
+  private void run(Task task, CopyWorker.Policy policy) throws IOException {
+    int permits = task.isLarge ? 1 : 0;
+    largeFiles.acquireUninterruptibly(permits);
+    try {
+      onProgress(1);
+      policy.copy(task.names, task.links);
+    } finally {
+      largeFiles.release(permits);
     }
   }
 
   static List<String> names(List<AgentCall.Item> items) {
     return items.stream().flatMap(item -> item.names().stream()).toList();
-  }
-
-  /**
-   * A last copy goes on after a failure, because the cluster may end before anybody can try again.
-   * Its directories must have been {@linkplain TargetTree#prepare prepared}.
-   */
-  AgentCall.Copied copy(AgentCall.Copy request) throws IOException, InterruptedException {
-    Notes notes = new Notes();
-    List<String> warnings =
-        inStreams(request.items(), share -> copyInBatches(request, share, notes));
-    if (request.lastCopy() && !warnings.isEmpty() && !aborted) {
-      sync(request.to());
-    }
-    if (!notes.failures.isEmpty()) {
-      CommandException first = notes.failures.remove();
-      throw new CommandException(first.getMessage() + missing(request, notes.missing), first);
-    }
-    String warning = warnings.stream().filter(text -> !text.isEmpty()).findFirst().orElse("");
-    return new AgentCall.Copied(warning, List.copyOf(notes.remarks), List.copyOf(notes.vanished));
-  }
-
-  private static String missing(AgentCall.Copy request, Set<String> names) {
-    String some =
-        names.stream()
-            .limit(MOST_NAMED)
-            .map(new TargetTree(request.from())::shown)
-            .collect(Collectors.joining(", "));
-    String more = names.size() > MOST_NAMED ? " and " + (names.size() - MOST_NAMED) + " more" : "";
-    return names.isEmpty() ? "" : "; not copied: " + some + more;
-  }
-
-  private String copyInBatches(AgentCall.Copy request, List<AgentCall.Item> items, Notes notes)
-      throws IOException, InterruptedException {
-    String warning = "";
-    for (List<AgentCall.Item> batch : batches(request, items)) {
-      try {
-        String said = copyWithRetries(request, batch, notes);
-        warning = warning.isEmpty() ? said : warning;
-      } catch (CommandException e) {
-        if (!request.lastCopy() || aborted) {
-          throw e;
-        }
-        notes.failures.add(e);
-      }
-    }
-    return warning;
-  }
-
-  private static List<String> tarOptions(AgentCall.Copy request, AgentCall.Item item) {
-    List<String> options = new ArrayList<>(item.dense() ? List.of() : List.of("--sparse"));
-    if (item.names().stream().anyMatch(request.input()::follows)) {
-      options.addAll(List.of("--dereference", "--hard-dereference"));
-    }
-    return options;
-  }
-
-  /** All items of a batch need the same options. */
-  private static List<List<AgentCall.Item>> batches(
-      AgentCall.Copy request, List<AgentCall.Item> items) {
-    return items.stream()
-        .collect(Collectors.groupingBy(item -> tarOptions(request, item)))
-        .values()
-        .stream()
-        .flatMap(kind ->
-            shares(kind, (int) Math.min(kind.size(), Math.ceil(work(kind) / BATCH_BYTES))).stream())
-        .filter(batch -> !batch.isEmpty())
-        .toList();
-  }
-
-  /**
-   * Network filesystems may answer ESTALE while other hosts change the same directory. A target
-   * without hard links gets a copy for each name.
-   */
-  private String copyWithRetries(AgentCall.Copy request, List<AgentCall.Item> items, Notes notes)
-      throws IOException, InterruptedException {
-    List<String> names = names(items);
-    if (request.lastCopy()) {
-      notes.missing.addAll(names);
-    }
-    List<String> options = tarOptions(request, items.get(0));
-    for (int attempt = 1; ; attempt++) {
-      try {
-        return copy(request, names, options, notes);
-      } catch (CommandException e) {
-        String reason = String.valueOf(e.getMessage());
-        boolean lacksLinks = reason.contains(": Cannot hard link to ");
-        if (attempt == ATTEMPTS || !(lacksLinks || reason.endsWith("Stale file handle"))) {
-          throw e;
-        }
-        if (!reason.endsWith("Stale file handle")) {
-          options.add("--hard-dereference");
-        }
-      }
-    }
-  }
-
-  private String copy(AgentCall.Copy request, List<String> names, List<String> options, Notes notes)
-      throws IOException, InterruptedException {
-    if (!request.lastCopy()) {
-      makeParents(request.to(), names);
-      String warning =
-          tar.pipe(
-              request,
-              names,
-              options,
-              List.of(),
-              () -> notes.vanished.addAll(dropVanished(request, names)));
-      names.forEach(new TargetRights(request)::keepGroup);
-      return warning;
-    }
-    unfinished.incrementAndGet();
-    try (UnfinishedCopies copies =
-        new UnfinishedCopies(request, names, notes.remarks::add, notes.missing::remove)) {
-      String warning;
-      checkNotAborted();
-      try {
-        makeParents(request.to(), copies.temporaryNames());
-        warning = tar.pipe(request, copies.names(), options, List.of(copies.tarOption()), () -> {});
-      } catch (CommandException e) {
-        checkNotAborted();
-        copies.finish(true, progress::incrementAndGet);
-        throw e;
-      }
-      copies.finish(false, progress::incrementAndGet);
-      return warning;
-    } finally {
-      unfinished.decrementAndGet();
-    }
-  }
-
-  /**
-   * Returns the names that the source has lost during a stage-in. Nothing of them stays in the
-   * cluster: tar pads a file that goes stale, and a parent is made before its files are read.
-   */
-  private static List<String> dropVanished(AgentCall.Copy request, List<String> names) {
-    TargetTree source = new TargetTree(request.from());
-    TargetTree copy = new TargetTree(request.to());
-    List<String> vanished = new ArrayList<>();
-    for (int i = names.size() - 1; i >= 0; i--) { // a directory comes before its entries
-      String name = names.get(i);
-      Optional<FileStat> copied = copy.find(name);
-      try {
-        if (copied.isEmpty()) {
-          vanished.add(name);
-        } else if (source.find(name).isEmpty()) {
-          copy.remove(name, copied.get().isDirectory());
-          vanished.add(name);
-        }
-      } catch (SystemCallException e) {
-        // It is a directory whose files were copied in time.
-      }
-    }
-    return vanished;
-  }
-
-  /**
-   * tar fails if another one makes a missing parent at the same time. The parents are private until
-   * they get their own modes, at the end. A umask would not do, because a default ACL overrides it.
-   */
-  private static void makeParents(String directory, List<String> names) {
-    TargetTree target = new TargetTree(directory);
-    Set<String> there = new HashSet<>(Set.of("."));
-    for (String parent : parents(names)) {
-      Deque<String> missing = new ArrayDeque<>();
-      for (String at = parent; there.add(at) && !target.isDirectory(at); at = parent(at)) {
-        missing.push(at);
-      }
-      for (String name : missing) {
-        try {
-          FilesAt.makeDirectory(FilesAt.AT_FDCWD, target.path(name), PRIVATE);
-        } catch (SystemCallException e) {
-          if (e.errno() != Errno.EEXIST.code()) {
-            throw new CommandException(
-                "cannot write " + target.shown(name) + ": " + e.getMessage(), e);
-          }
-        }
-      }
-    }
-  }
-
-  static List<String> parents(List<String> names) {
-    return names.stream().map(TreeCopy::parent).distinct().toList();
   }
 
   public static String parent(String name) {

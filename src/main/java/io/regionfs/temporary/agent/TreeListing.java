@@ -1,11 +1,10 @@
 package io.regionfs.temporary.agent;
 
 import io.regionfs.admin.CommandException;
-import io.regionfs.archive.Caches;
-import io.regionfs.archive.FileNames;
+import io.regionfs.archive.Exclusions;
 import io.regionfs.archive.LostStores;
 import io.regionfs.archive.MountAttributes;
-import io.regionfs.archive.OwnDirectories;
+import io.regionfs.archive.NameFinder;
 import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
@@ -18,48 +17,47 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lists a tree for staging. It examines a directory's entries in the order of its listing, as
- * Lustre's stat-ahead needs. Names are as in {@link TreeCopy}. For one listing.
+ * Plans a stage-in or a stage-out from a walk of its source. It examines a directory's entries in
+ * the order of its listing, as Lustre's stat-ahead needs. Names are as in {@link TreeCopy}. For one
+ * listing.
  */
-final class TreeListing {
+final class TreeListing implements NameFinder.Listener {
   /** What a call gets whose name another job has just removed or replaced. */
   private static final Set<Integer> VANISHED =
       Set.of(Errno.ENOENT.code(), Errno.ENOTDIR.code(), Errno.ELOOP.code(), Errno.ESTALE.code());
 
   private final AgentCall.Source source;
-  private final AtomicLong progress;
+  private final LongConsumer progress;
   private final Map<String, AgentCall.Item> files = new LinkedHashMap<>();
   private final List<String> directories = new ArrayList<>();
   private final List<String> remarks = new ArrayList<>();
   private final List<String> failures = new ArrayList<>();
   private final List<String> vanished = new ArrayList<>();
   private final Queue<Link> symlinks = new ArrayDeque<>();
-  private final Set<String> inWritableCaches = new HashSet<>();
   private final ClosingFiles closing = new ClosingFiles();
   private final Map<String, LostStores.Loss> withLostStores = new LinkedHashMap<>();
-  private final NewestNames newest = new NewestNames();
   private int top = -1;
   private boolean expectsLostStores;
-  private boolean isInCache;
+
+  /** The directory that is being walked, or the link to it. */
+  private String root = ".";
 
   /**
    * @param root the name of the listed directory that has it
    */
   private record Link(String name, String root) {}
 
-  TreeListing(AgentCall.Source source, AtomicLong progress) {
+  TreeListing(AgentCall.Source source, LongConsumer progress) {
     this.source = source;
     this.progress = progress;
   }
@@ -70,21 +68,14 @@ final class TreeListing {
     }
     top = FilesAt.openDirectory(NativeText.of(source.directory()));
     try {
-      isInCache = Caches.isInCache(top);
       expectsLostStores = source.lastCopy() && writeBackMappings();
-      walk(".");
+      walk(".", source.lastCopy() ? NameFinder.Scope.ofTop(top) : NameFinder.Scope.EVERYTHING);
       Map<String, String> links = source.lastCopy() ? decideLinks() : Map.of();
       if (!withLostStores.isEmpty()) {
         failures.add(0, LostStores.text(NativeText.of(source.directory()), withLostStores));
       }
       return new AgentCall.Tree(
-          List.copyOf(files.values()),
-          directories,
-          failures,
-          links,
-          remarks,
-          vanished,
-          newest.names());
+          List.copyOf(files.values()), directories, failures, links, remarks, vanished);
     } finally {
       LibC.INSTANCE.close(top);
     }
@@ -109,9 +100,9 @@ final class TreeListing {
           follow(link.name, real.get(), links);
         }
       } catch (SystemCallException e) {
-        onFailure("read", link.name, e);
+        onFailure(link.name, e);
       }
-      progress.incrementAndGet();
+      progress.accept(1);
     }
     remarks.addAll(links.remarks());
     return links.changes();
@@ -127,96 +118,71 @@ final class TreeListing {
       }
     } else {
       directories.add(name);
-      walk(name);
+      walk(name, NameFinder.Scope.OWN_FILES);
     }
   }
 
-  /**
-   * @param root a directory, or a link to one
-   */
-  private void walk(String root) {
-    Deque<String> left = new ArrayDeque<>(List.of(root));
-    while (!left.isEmpty()) {
-      String name = left.pop();
-      int known = directories.size();
-      try {
-        int flags = LibC.O_RDONLY | LibC.O_DIRECTORY | (name.equals(root) ? 0 : FilesAt.O_NOFOLLOW);
-        int directory = FilesAt.open(top, name, flags, 0);
-        try {
-          addEntries(directory, name, root);
-        } finally {
-          LibC.INSTANCE.close(directory);
-        }
-      } catch (SystemCallException e) {
-        onFailure("list", name, e);
-      }
-      directories.subList(known, directories.size()).forEach(left::push);
-    }
+  private void walk(String directory, NameFinder.Scope scope) {
+    root = directory;
+    new NameFinder(top, Exclusions.NONE, scope, this).findBelow(directory, directories::add);
   }
 
-  private void addEntries(int directory, String name, String root) throws SystemCallException {
-    for (FilesAt.Entry entry : entries(directory, name, root)) {
+  /** Takes the files, and leaves the directories to the walk. */
+  @Override
+  public List<FilesAt.Entry> onListed(int descriptor, String name, List<FilesAt.Entry> entries) {
+    List<FilesAt.Entry> subdirectories = new ArrayList<>();
+    for (FilesAt.Entry entry : entries) {
       String child = name + "/" + entry.name();
       try {
-        add(directory, entry.name(), child, root);
+        FileStat stat = FilesAt.stat(descriptor, entry.name());
+        if (stat.isDirectory()) {
+          subdirectories.add(new FilesAt.Entry(entry.name(), FileStat.DIRECTORY));
+        } else {
+          add(descriptor, entry.name(), child, stat);
+        }
       } catch (SystemCallException e) {
-        onFailure("read", child, e);
+        onFailure(child, e);
       }
-      progress.incrementAndGet();
+      progress.accept(1);
     }
+    return subdirectories;
   }
 
-  private List<FilesAt.Entry> entries(int directory, String name, String root)
-      throws SystemCallException {
-    if (!source.lastCopy() || (isInCache && root.equals("."))) {
-      return Caches.listAll(directory).entries();
+  @Override
+  public void onUnlisted(String directory, SystemCallException failure) {
+    if (!directory.equals(".")) {
+      directories.removeLast();
     }
-    Caches.Listing listing = Caches.list(directory);
-    if (listing.onlyNew()) {
-      inWritableCaches.add(name);
-      if (!inWritableCaches.contains(FileNames.parent(name))) {
-        remarks.add(shown(name) + " " + Caches.ONLY_NEW_FILES);
-      }
-    }
-    return listing.entries();
+    onFailure(directory, failure);
+  }
+
+  @Override
+  public void onCache(String directory, String remark) {
+    remarks.add(shown(directory) + " " + remark);
   }
 
   /** Other jobs may change a directory while it is staged in. */
-  private void onFailure(String verb, String name, SystemCallException failure) {
+  private void onFailure(String name, SystemCallException failure) {
     if (!source.lastCopy() && !name.equals(".") && VANISHED.contains(failure.errno())) {
       vanished.add(name);
     } else {
       failures.add(
-          "cannot %s %s: %s"
-              .formatted(verb, shown(name), MountAttributes.reason(top, name, failure)));
+          "cannot read %s: %s".formatted(shown(name), MountAttributes.reason(top, name, failure)));
     }
   }
 
-  private void add(int directory, String entry, String name, String root)
+  private void add(int directory, String entry, String name, FileStat stat)
       throws SystemCallException {
-    FileStat stat = FilesAt.stat(directory, entry);
-    if (!source.lastCopy()) {
-      newest.add(name, stat.modified());
-    }
     String key = stat.links() == 1 ? name : stat.filesystem() + ":" + stat.inode();
     switch (stat.type()) {
-      case FileStat.DIRECTORY -> addDirectory(directory, entry, name);
       case FileStat.SOCKET -> {} // a socket means nothing without its process
       case FileStat.FILE -> addFile(key, name, stat, directory, entry);
       case FileStat.SYMLINK -> {
         symlinks.add(new Link(name, root));
         // Each name of a link may lead elsewhere.
-        put(source.lastCopy() ? name : key, name, 0, false, stamp(stat));
+        put(source.lastCopy() ? name : key, name, 0, stamp(stat));
       }
-      default -> put(key, name, 0, false, stamp(stat));
-    }
-  }
-
-  private void addDirectory(int parent, String entry, String name) throws SystemCallException {
-    if (source.lastCopy() && Caches.isReadOnlyCache(parent, entry)) {
-      remarks.add(shown(name) + " " + Caches.LEFT_OUT);
-    } else if (!source.lastCopy() || !OwnDirectories.isOne(parent, entry)) {
-      directories.add(name);
+      default -> put(key, name, 0, stamp(stat));
     }
   }
 
@@ -225,9 +191,8 @@ final class TreeListing {
    */
   private void addFile(String key, String name, FileStat stat, int directory, String path)
       throws SystemCallException {
-    boolean lacksBlocks = stat.allocatedBytes() == 0;
-    if (source.lastCopy() && (stat.size() == 0 || lacksBlocks)) {
-      readFirstByte(name);
+    if (source.lastCopy() && (stat.size() == 0 || stat.allocatedBytes() == 0)) {
+      readFirstByte(directory, path);
     }
     // The version also shows writers that no host's list of processes has, and stores of mappings.
     String version = source.lastCopy() ? closing.awaitVersion(directory, path) : null;
@@ -235,13 +200,12 @@ final class TreeListing {
       failures.add(
           shown(name) + " is still open for writing, or its host is lost: its copy may lack bytes");
     }
-    LostStores.Loss loss = expectsLostStores ? lossOf(name) : null;
+    LostStores.Loss loss = expectsLostStores ? lossOf(directory, path) : null;
     if (loss != null) {
       withLostStores.put(name.substring(1), loss);
       return; // the target may have a whole one
     }
-    boolean dense = stat.size() > 0 && lacksBlocks && !isOneHole(name);
-    put(key, name, stat.size(), dense, stamp(stat) + (version == null ? "" : ":" + version));
+    put(key, name, stat.size(), stamp(stat) + (version == null ? "" : ":" + version));
   }
 
   private static String stamp(FileStat stat) {
@@ -251,20 +215,20 @@ final class TreeListing {
   /**
    * @param key the same for all names of a file
    */
-  private void put(String key, String name, long bytes, boolean dense, String stamp) {
+  private void put(String key, String name, long bytes, String stamp) {
     files
-        .computeIfAbsent(key, any -> new AgentCall.Item(bytes, dense, new ArrayList<>(1), stamp))
+        .computeIfAbsent(key, any -> new AgentCall.Item(bytes, new ArrayList<>(1), stamp))
         .names()
         .add(name);
   }
 
   private String shown(String name) {
-    return source.directory() + NativeText.shown(name.substring(1));
+    return CopyNotes.shown(source.directory(), name);
   }
 
-  /** The name may lead through a link, so the mark is read from the open file. */
-  private LostStores.@Nullable Loss lossOf(String name) throws SystemCallException {
-    int file = FilesAt.open(top, name, LibC.O_RDONLY | LibC.O_NONBLOCK, 0);
+  private static LostStores.@Nullable Loss lossOf(int directory, String path)
+      throws SystemCallException {
+    int file = FilesAt.open(directory, path, LibC.O_RDONLY | LibC.O_NONBLOCK, 0);
     try {
       return LostStores.of(file);
     } finally {
@@ -272,9 +236,9 @@ final class TreeListing {
     }
   }
 
-  /** A file that was lost while it was written looks empty, and tar does not read empty files. */
-  private void readFirstByte(String name) throws SystemCallException {
-    int file = FilesAt.open(top, name, LibC.O_RDONLY | LibC.O_NONBLOCK, 0);
+  /** A file that was lost while it was written looks empty, so its copy would read nothing. */
+  private static void readFirstByte(int directory, String path) throws SystemCallException {
+    int file = FilesAt.open(directory, path, LibC.O_RDONLY | LibC.O_NONBLOCK, 0);
     long buffer = Memory.allocate(1);
     try {
       if (LibC.INSTANCE.pread(file, buffer, 1, 0) < 0) {
@@ -283,19 +247,6 @@ final class TreeListing {
     } finally {
       Memory.free(buffer);
       LibC.INSTANCE.close(file);
-    }
-  }
-
-  /** Some filesystems count no blocks for a file that is small, remote or on tape. */
-  private boolean isOneHole(String name) {
-    try {
-      int file = FilesAt.open(top, name, LibC.O_RDONLY | LibC.O_NONBLOCK, 0);
-      boolean hole =
-          LibC.INSTANCE.lseek(file, 0, LibC.SEEK_DATA) < 0 && LibC.errno() == Errno.ENXIO.code();
-      LibC.INSTANCE.close(file);
-      return hole;
-    } catch (SystemCallException e) {
-      return false; // copying it fails, too, and says why
     }
   }
 }

@@ -1,112 +1,100 @@
 package io.regionfs.temporary.agent;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.model.DatabaseJournals;
+import io.regionfs.archive.FileNames;
+import io.regionfs.archive.StagingDirectory;
+import io.regionfs.archive.copy.HardLinks;
+import io.regionfs.archive.copy.SourceFile;
+import io.regionfs.archive.copy.UnreadableException;
+import io.regionfs.model.Errno;
 import io.regionfs.posix.FileStat;
 import io.regionfs.posix.FilesAt;
-import io.regionfs.posix.NativeText;
 import io.regionfs.posix.SameBytes;
 import io.regionfs.posix.SystemCallException;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
-import java.util.Optional;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
-import java.util.UUID;
-import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Files that are being staged out. Each is written into a temporary directory beside its place, and
- * gets its name when it is complete. tar fills what it cannot read with zeros, so it must not write
- * to the final name: the file there may be the only good one. Names are as in {@link TreeCopy}.
+ * The policy of a stage-out for files. Each is written into a temporary directory beside its place,
+ * and gets its name only when it is complete: the file there may be the only good one. A database
+ * and its {@link Journals} get their names together.
  */
-final class UnfinishedCopies implements AutoCloseable {
-  private final String temporary = ".regionfs-up-" + UUID.randomUUID();
-  private final AgentCall.Copy request;
+final class UnfinishedCopies implements CopyWorker.Policy {
+  private final CopyWorker worker;
+  private final AgentCall.Input input;
   private final TargetTree target;
-  private final List<String> names;
-  private final TargetRights rights;
-  private final Consumer<String> remarks;
-  private final Consumer<String> onNamed;
+  private final Set<String> oldJournals;
 
-  /** Why a file has not got its name; empty: all have. */
-  private String failure = "";
+  /** The files that may be in the temporary directory. */
+  private final Set<String> unfinished = new HashSet<>();
 
-  /**
-   * @param onNamed gets each file that has got its name
-   */
-  UnfinishedCopies(
-      AgentCall.Copy request,
-      List<String> wanted,
-      Consumer<String> remarks,
-      Consumer<String> onNamed) {
-    this.rights = new TargetRights(request);
-    this.onNamed = onNamed;
-    this.request = request;
-    this.target = new TargetTree(request.to());
-    this.remarks = remarks;
-    this.names = wanted.stream().filter(name -> target.isDirectory(TreeCopy.parent(name))).toList();
-    for (String parent : TreeCopy.parents(wanted)) {
-      if (!target.isDirectory(parent)) {
-        failure = target.shown(parent) + ": it is no directory";
-      }
-    }
+  /** Of the last file; the next one is mostly beside it. */
+  private @Nullable StagingDirectory temporary;
+
+  UnfinishedCopies(CopyWorker worker) {
+    this.worker = worker;
+    this.input = worker.request.input();
+    this.target = worker.target;
+    this.oldJournals = Set.copyOf(input.journals());
   }
 
-  /** Those of the wanted files that have a directory to go to. */
-  List<String> names() {
-    return names;
-  }
-
-  /** Where the files are written. */
-  List<String> temporaryNames() {
-    return names.stream().map(this::temporaryName).toList();
-  }
-
-  /** Makes tar write them there. The flag S leaves the targets of symlinks alone. */
-  String tarOption() {
-    return "--transform=s,[^/]*$," + temporary + "/&,S";
-  }
-
-  private String temporaryName(String name) {
-    int slash = name.lastIndexOf('/');
-    return name.substring(0, slash + 1) + temporary + name.substring(slash);
-  }
-
-  /**
-   * Gives the files their names. A database and its {@link Journals} get theirs together.
-   *
-   * @param compare whether some may be incomplete. Those are left out
-   * @param progress runs after each file
-   */
-  void finish(boolean compare, Runnable progress) {
-    Set<String> all = Set.copyOf(names);
-    Set<String> oldJournals = Set.copyOf(request.input().journals());
+  @Override
+  public void copy(List<String> names, HardLinks links) throws IOException {
+    StagingDirectory directory = temporaryBeside(names.getFirst());
+    Map<String, FileStat> sources = new HashMap<>();
     for (String name : names) {
-      if (DatabaseJournals.databaseOf(name).filter(one -> isDatabase(one, all)).isEmpty()) {
-        List<String> files = new ArrayList<>(List.of(name));
-        boolean isDatabase = isDatabase(name, all);
-        files.addAll(isDatabase ? Journals.of(name, all) : List.of());
-        try {
-          if (!compare || files.stream().allMatch(this::isComplete)) {
-            replace(files, isDatabase ? Journals.of(name, oldJournals) : List.of());
-            files.forEach(onNamed);
-          }
-        } catch (SystemCallException e) {
-          failure = target.shown(name) + ": " + e.getMessage();
+      try (SourceFile file = worker.open(name)) {
+        unfinished.add(name);
+        if (!CopyWorker.isNoFile(file)) {
+          worker.make(file, name, directory.descriptor(), links);
         }
+        if (CopyWorker.isNoFile(file) || file.hasChanged()) {
+          throw new UnreadableException(
+              name, new SystemCallException(Errno.EBUSY.code(), CopyWorker.CHANGED));
+        }
+        sources.put(name, file.stat());
       }
-      progress.run();
     }
-    if (!failure.isEmpty()) {
-      throw new CommandException("cannot write " + failure);
+    replace(names, sources);
+    for (String name : names) {
+      FileStat source = Objects.requireNonNull(sources.get(name));
+      links.onCopied(source, name, directory.parent(), FileNames.last(name));
     }
   }
 
-  /** A journal has no journals of its own. */
-  private static boolean isDatabase(String name, Set<String> all) {
-    return all.contains(name) && DatabaseJournals.databaseOf(name).isEmpty();
+  private StagingDirectory temporaryBeside(String name) throws SystemCallException {
+    List<String> parent = FileNames.of(TreeCopy.parent(name));
+    if (temporary != null && temporary.serves(parent, Map.of())) {
+      return temporary;
+    }
+    close();
+    if (!target.isDirectory(TreeCopy.parent(name))) {
+      throw new SystemCallException(
+          Errno.ENOTDIR.code(), target.shown(TreeCopy.parent(name)) + " is no directory");
+    }
+    int directory = target.place(name).directory();
+    StagingDirectory made =
+        StagingDirectory.in(directory, FileNames.temporaryOfStageOut(), parent, Map.of());
+    temporary = made;
+    worker.attributes.noteExisting(made.descriptor(), ".");
+    return made;
+  }
+
+  private StagingDirectory temporary() {
+    return Objects.requireNonNull(temporary);
+  }
+
+  private void giveName(String name) throws SystemCallException {
+    String last = FileNames.last(name);
+    FilesAt.rename(temporary().descriptor(), last, temporary().parent(), last, true);
+    unfinished.remove(name);
   }
 
   /**
@@ -115,34 +103,40 @@ final class UnfinishedCopies implements AutoCloseable {
    *
    * @param files a file, and then its journals
    */
-  private void replace(List<String> files, List<String> oldJournals) throws SystemCallException {
-    String name = files.get(0);
+  private void replace(List<String> files, Map<String, FileStat> sources)
+      throws SystemCallException {
+    String name = files.getFirst();
+    Map<String, FileStat> there = new HashMap<>();
     for (String file : files) {
-      relink(file);
-      rights.protect(file, target.path(temporaryName(file)));
+      target.find(file).filter(stat -> !stat.isDirectory()).ifPresent(old -> there.put(file, old));
+      FileStat source = Objects.requireNonNull(sources.get(file));
+      worker.rights.protect(file, source, there.get(file), temporary().descriptor());
     }
-    List<String> old = new ArrayList<>(oldJournals);
+    List<String> old = new ArrayList<>(Journals.of(name, oldJournals));
     old.removeIf(journal -> target.find(journal).filter(FileStat::isFile).isEmpty());
-    boolean keeps = isOtherVersion(name);
+    boolean keeps = isOtherVersion(name, there.get(name));
     for (String journal : old) {
-      keeps |= files.contains(journal) ? isOtherVersion(journal) : !isAsStaged(journal);
+      keeps |=
+          files.contains(journal)
+              ? isOtherVersion(journal, there.get(journal))
+              : target.find(journal).filter(stat -> isAsStaged(journal, stat)).isEmpty();
     }
-    if (keeps && target.find(name).filter(stat -> !stat.isDirectory()).isPresent()) {
+    if (keeps && there.containsKey(name)) {
       old.add(name);
     }
     String backup = old.isEmpty() ? "" : swap(name, old);
     if (old.isEmpty()) {
-      target.rename(temporaryName(name), name);
+      giveName(name);
     }
     for (String journal : files.subList(1, files.size())) {
-      target.rename(temporaryName(journal), journal);
+      giveName(journal);
     }
     for (String file : old) {
       String aside = backup + file.substring(name.length());
       if (!keeps) {
         target.remove(aside, false);
       } else {
-        remarks.accept(
+        worker.notes.remark(
             (file.equals(name) && old.size() == 1
                     ? "%s was changed outside of the cluster. That version is kept as %s"
                     : "%s belongs to another version of its database, and is kept as %s")
@@ -165,7 +159,7 @@ final class UnfinishedCopies implements AutoCloseable {
       for (; moved < old.size(); moved++) {
         target.rename(old.get(moved), backup + suffixes.get(moved));
       }
-      target.rename(temporaryName(name), name);
+      giveName(name);
       return backup;
     } catch (SystemCallException e) {
       while (--moved >= 0) {
@@ -175,83 +169,48 @@ final class UnfinishedCopies implements AutoCloseable {
     }
   }
 
-  /** Gives the copy of a symlink the text that {@link MountLinks} has chosen. */
-  private void relink(String name) throws SystemCallException {
-    String text = request.input().links().get(name);
-    if (text != null && !request.input().follows(name)) {
-      String path = target.path(temporaryName(name));
-      FileStat link = FilesAt.stat(path);
-      FilesAt.remove(FilesAt.AT_FDCWD, path, false);
-      FilesAt.makeSymlink(text, FilesAt.AT_FDCWD, path);
-      if (FilesAt.stat(path).uid() != link.uid()) {
-        FilesAt.setOwner(FilesAt.AT_FDCWD, path, link.uid(), link.gid());
-      }
-      FilesAt.setTimes(FilesAt.AT_FDCWD, path, null, link.modified());
-    }
-  }
-
-  private boolean isAsStaged(String name) {
-    StagedInput.Version staged = request.input().versions().get(name);
-    return staged != null && target.find(name).filter(staged::has).isPresent();
+  private boolean isAsStaged(String name, FileStat old) {
+    StagedInput.Version staged = input.versions().get(name);
+    return staged != null && staged.has(old);
   }
 
   /** Whether the target's file is newer than its replacement, or was edited after the stage-in. */
-  private boolean isOtherVersion(String name) throws SystemCallException {
-    Optional<FileStat> old = target.find(name).filter(stat -> !stat.isDirectory());
-    if (old.isEmpty()) {
+  private boolean isOtherVersion(String name, @Nullable FileStat old) throws SystemCallException {
+    if (old == null || isAsStaged(name, old)) {
       return false;
     }
-    long theirs = FileVersions.modified(old.get());
-    long ours = FileVersions.modified(FilesAt.stat(target.path(temporaryName(name))));
-    boolean known = theirs == ours || isAsStaged(name);
-    return !known && (theirs > ours || request.input().isTarget()) && !isSameAsCopy(name);
+    FileStat copy = FilesAt.stat(temporary().descriptor(), FileNames.last(name));
+    int order = old.modified().compareTo(copy.modified());
+    return order != 0
+        && (order > 0 || input.isTarget())
+        && (old.type() != copy.type() || !hasContentsOfCopy(FileNames.last(name), copy));
   }
 
-  private boolean isSameAsCopy(String name) {
+  /** Follows no symbolic link, and opens only regular files. */
+  private boolean hasContentsOfCopy(String last, FileStat copy) {
+    String theirs = "/proc/self/fd/" + temporary().parent() + "/" + last;
+    String ours = "/proc/self/fd/" + temporary().descriptor() + "/" + last;
     try {
-      return haveSameContents(target.path(name), target.path(temporaryName(name)));
+      return copy.type() == FileStat.SYMLINK
+          ? FilesAt.readLink(FilesAt.AT_FDCWD, theirs)
+              .equals(FilesAt.readLink(FilesAt.AT_FDCWD, ours))
+          : !copy.isFile() || SameBytes.in(theirs, ours);
     } catch (IOException e) {
       return false; // in doubt, both are kept
     }
   }
 
-  private boolean isComplete(String name) {
-    String original = NativeText.of(request.from()) + name.substring(1);
-    String copy = target.path(temporaryName(name));
-    try {
-      return request.input().follows(name)
-          ? FilesAt.stat(copy).isFile() && SameBytes.in(original, copy)
-          : haveSameContents(original, copy);
-    } catch (IOException e) {
-      return false; // tar has reported it
-    }
-  }
-
-  /** Follows no symbolic link, and opens only regular files. */
-  private static boolean haveSameContents(String first, String second) throws IOException {
-    FileStat stat = FilesAt.stat(first);
-    if (stat.type() != FilesAt.stat(second).type()) {
-      return false;
-    }
-    return stat.type() == FileStat.SYMLINK
-        ? FilesAt.readLink(FilesAt.AT_FDCWD, first)
-            .equals(FilesAt.readLink(FilesAt.AT_FDCWD, second))
-        : !stat.isFile() || SameBytes.in(first, second);
-  }
-
-  /** Removes the files that have not got their names, and the temporary directories. */
+  /** Removes the files that have not got their names, and the temporary directory. */
   @Override
   public void close() {
-    List<String> files = temporaryNames();
-    files.forEach(name -> remove(name, false));
-    TreeCopy.parents(files).forEach(name -> remove(name, true));
-  }
-
-  private void remove(String name, boolean isDirectory) {
-    try {
-      FilesAt.remove(FilesAt.AT_FDCWD, target.path(name), isDirectory);
-    } catch (SystemCallException e) {
-      return; // it has its name, or was never made
+    StagingDirectory directory = temporary;
+    temporary = null;
+    if (directory != null) {
+      for (String name : unfinished) {
+        target.sink().discard(name, directory.descriptor(), FileNames.last(name));
+      }
+      unfinished.clear();
+      directory.remove(target.progress());
     }
   }
 }

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 class JobChangesTest {
   private static final FileTime OLD = FileTime.from(Instant.parse("2020-01-01T00:00:00.5Z"));
 
-  private final TreeCopy copier = new TreeCopy(new AtomicLong());
+  private final TreeCopy copier = new TreeCopy(bytes -> {});
   private final JobChanges changes = new JobChanges(new AtomicLong());
   private Path source = Path.of("");
   private Path cluster = Path.of("");
@@ -164,7 +164,7 @@ class JobChangesTest {
 
     assertThatThrownBy(() -> stageOut(elsewhere)).hasMessageContaining("is no directory");
     AgentCall.Prepared prepared =
-        new TargetTree("" + elsewhere).prepare(List.of("./latest", "./latest/deep"), () -> {});
+        copier.prepare(new AgentCall.Prepare("" + elsewhere, List.of("./latest", "./latest/deep")));
     assertThat(stageOut(elsewhere)).isEmpty();
 
     assertThat(prepared.remarks()).singleElement().asString().contains("latest.~1~");

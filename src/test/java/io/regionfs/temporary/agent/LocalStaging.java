@@ -8,19 +8,23 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 
 /** The steps of one agent in a stage-in and a stage-out, with a local directory for the mount. */
-final class LocalStaging {
-  private final TreeCopy copier = new TreeCopy(new AtomicLong());
+public final class LocalStaging {
+  private final TreeCopy copier = new TreeCopy(bytes -> {});
   private final JobChanges changes = new JobChanges(new AtomicLong());
   private final Path mount;
   private StagedInput input = StagedInput.NONE;
   private String origin = "";
 
-  LocalStaging(Path mount) {
+  public LocalStaging(Path mount) {
     this.mount = mount;
   }
 
   AgentCall.Tree list(Path source) throws IOException, InterruptedException {
     return copier.list(AgentCall.Source.outside("" + source));
+  }
+
+  public void in(Path source) throws IOException, InterruptedException {
+    var _ = in(source, list(source));
   }
 
   /** Returns the names that have vanished. */
@@ -33,7 +37,7 @@ final class LocalStaging {
               "" + source, "" + mount, items, false, directories, AgentCall.Input.NONE);
       vanished.addAll(copier.copy(request).vanished());
     }
-    TreeCopy.orderChangeTimes(new AgentCall.Share("" + mount, TreeCopy.together(tree.newest())));
+    copier.orderChangeTimes(new AgentCall.Share("" + mount, TreeCopy.together(tree.names())));
     List<AgentCall.Item> all = new ArrayList<>(tree.files());
     all.addAll(TreeCopy.items(tree.directories()));
     input = changes.record(new AgentCall.Share("" + mount, all));
@@ -42,7 +46,7 @@ final class LocalStaging {
   }
 
   /** Returns the remarks. */
-  List<String> out(Path from, Path to) throws IOException, InterruptedException {
+  public List<String> out(Path from, Path to) throws IOException, InterruptedException {
     boolean toSource = origin.equals("" + to);
     var tree = copier.list(new AgentCall.Source("" + from, "" + mount, toSource ? origin : ""));
     if (!tree.failures().isEmpty()) {
@@ -55,7 +59,7 @@ final class LocalStaging {
         TreeCopy.together(Stream.concat(Stream.of("."), tree.directories().stream()).toList());
     remarks.addAll(
         copier.narrow(new AgentCall.Copy("" + from, "" + to, all, true, true, early)).remarks());
-    var prepared = new TargetTree("" + to).prepare(tree.directories(), () -> {});
+    var prepared = copier.prepare(new AgentCall.Prepare("" + to, tree.directories()));
     var known =
         new AgentCall.Input(
             input.versions(), toSource, tree.links(), prepared.journals(), "" + mount);
@@ -68,7 +72,7 @@ final class LocalStaging {
     remarks.addAll(
         copier.copy(new AgentCall.Copy("" + from, "" + to, files, true, false, known)).remarks());
     var directories = TreeCopy.together(tree.directories());
-    new TargetTree("" + to).restore(prepared.unlocked());
+    TreeCopy.restore(new AgentCall.Restore("" + to, prepared.unlocked()));
     var last = new AgentCall.Copy("" + from, "" + to, directories, true, true, known);
     copier.finishDirectories(new AgentCall.Directories(last, prepared.made()));
     return remarks;
@@ -77,7 +81,7 @@ final class LocalStaging {
   AgentCall.Removed applyRemovals(Path to, boolean deletes)
       throws IOException, InterruptedException {
     var missing = input.missingIn(list(mount));
-    return new RemovedFiles(new AgentCall.Removal("" + mount, "" + to, missing, deletes))
-        .apply(() -> {});
+    return RemovedFiles.apply(
+        new AgentCall.Removal("" + mount, "" + to, missing, deletes), () -> {});
   }
 }

@@ -3,7 +3,6 @@ package io.regionfs.temporary.agent;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicLong;
 
 /** The first step of a stage-out, for tests that have a mount and no agents. */
 public final class StageOutListing {
@@ -12,6 +11,6 @@ public final class StageOutListing {
   /** A stage-out fails if there are any. */
   public static List<String> failures(Path mount, Path directory) throws IOException {
     var source = new AgentCall.Source(directory.toString(), mount.toString(), "");
-    return new TreeCopy(new AtomicLong()).list(source).failures();
+    return new TreeCopy(bytes -> {}).list(source).failures();
   }
 }

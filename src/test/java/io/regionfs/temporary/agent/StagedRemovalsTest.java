@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.testing.Rounds;
 import io.regionfs.testing.Seeds;
+import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,7 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
-import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -158,8 +159,8 @@ class StagedRemovalsTest {
   void aDirectoryIsRecognisedAndStagedInWhileAnotherJobChangesIt() throws Exception {
     write(source, "stays", "staged");
     AtomicBoolean done = new AtomicBoolean();
-    Future<Object> other =
-        TarPipe.inThread(() -> {
+    FutureTask<Object> other =
+        new FutureTask<>(() -> {
           for (int i = 0; !done.get(); i++) {
             Files.createFile(Files.createDirectory(source.resolve("d" + i)).resolve("f"));
             if (Files.deleteIfExists(source.resolve("d" + (i - 20) + "/f"))) {
@@ -168,6 +169,7 @@ class StagedRemovalsTest {
           }
           return done;
         });
+    DaemonThreads.start(other, "other job");
     try {
       for (int round = 0; round < Rounds.of(10, 200); round++) {
         Fingerprint before = Fingerprint.of(source);

@@ -31,6 +31,11 @@ class StagedTimesTest {
           source.resolve(name), FileTime.fromMillis(1000L * oldestFirst.indexOf(name)));
     }
 
+    Path samples = Files.createDirectory(source.resolve("samples"));
+    for (int i = 0; i < 4200; i++) {
+      Files.setLastModifiedTime(
+          Files.createFile(samples.resolve("" + i)), FileTime.fromMillis(1_000_000 + i));
+    }
     LocalStaging staging = new LocalStaging(mount);
     staging.in(source, staging.list(source));
 

@@ -7,14 +7,14 @@ import static org.assertj.core.api.Assumptions.assumeThatThrownBy;
 
 import io.regionfs.admin.CommandException;
 import io.regionfs.testing.Polling;
-import java.io.RandomAccessFile;
+import io.regionfs.threads.DaemonThreads;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.Future;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -25,15 +25,14 @@ class TreeCopyTest {
   @Test
   void anAbortedStageOutLeavesNoUnfinishedCopy(@TempDir Path from, @TempDir Path to)
       throws Exception {
-    try (RandomAccessFile file = new RandomAccessFile(from.resolve("file").toFile(), "rw")) {
-      file.setLength(1L << 36); // copied as if it had no hole
-    }
-    List<AgentCall.Item> items = List.of(new AgentCall.Item(0, true, List.of("./file"), ""));
-    TreeCopy copier = new TreeCopy(new AtomicLong());
-    Future<AgentCall.Copied> copy =
-        TarPipe.inThread(() ->
+    Files.write(from.resolve("file"), new byte[32 << 20]);
+    List<AgentCall.Item> items = TreeCopy.together(List.of("./file"));
+    TreeCopy copier = new TreeCopy(bytes -> LockSupport.parkNanos(bytes * 500)); // 2 MB/s
+    FutureTask<AgentCall.Copied> copy =
+        new FutureTask<>(() ->
             copier.copy(
                 new AgentCall.Copy("" + from, "" + to, items, true, false, AgentCall.Input.NONE)));
+    DaemonThreads.start(copy, "copy");
     Polling.awaitPassed(() -> assertThat(to).isNotEmptyDirectory());
     copier.abort(Duration.ofMinutes(1));
     assertThat(to).isEmptyDirectory();
@@ -48,13 +47,13 @@ class TreeCopyTest {
     Files.writeString(Files.createDirectory(to.resolve("lost")).resolve("speed"), "precious");
     Files.writeString(from.resolve("good"), "new");
     Files.setLastModifiedTime(Files.writeString(to.resolve("good"), "old"), FileTime.fromMillis(0));
-    // One item, so that one tar has both files.
+    // One item, so that one worker has both files.
     List<AgentCall.Item> items =
-        List.of(new AgentCall.Item(0, true, List.of("./lost/speed", "./good"), ""));
+        List.of(new AgentCall.Item(0, List.of("./lost/speed", "./good"), ""));
     AgentCall.Copy request =
         new AgentCall.Copy("" + from, "" + to, items, true, false, AgentCall.Input.NONE);
 
-    assertThatThrownBy(() -> new TreeCopy(new AtomicLong()).copy(request))
+    assertThatThrownBy(() -> new TreeCopy(bytes -> {}).copy(request))
         .isInstanceOf(CommandException.class)
         .hasMessageContainingAll("cannot read", "speed");
 
@@ -76,7 +75,7 @@ class TreeCopyTest {
         .hasMessageContaining("Input/output error");
 
     AgentCall.Tree tree =
-        new TreeCopy(new AtomicLong()).list(new AgentCall.Source("" + from, "" + from, ""));
+        new TreeCopy(bytes -> {}).list(new AgentCall.Source("" + from, "" + from, ""));
 
     assertThat(String.join("\n", tree.failures())).contains("stable_secret: Input/output error");
     assertThat(tree.files())
@@ -89,7 +88,7 @@ class TreeCopyTest {
   void aFileWithoutBlocksIsNotTakenForAHole(@TempDir Path to) throws Exception {
     Path from = Path.of("/sys/class/net/lo/statistics");
     assumeThat(from).exists();
-    TreeCopy copier = new TreeCopy(new AtomicLong());
+    TreeCopy copier = new TreeCopy(bytes -> {});
     AgentCall.Tree tree = copier.list(AgentCall.Source.outside("" + from));
 
     copier.copy(
