@@ -1,4 +1,4 @@
-# libdisni.so: DiSNI's native functions and ours (io.regionfs.verbs.disni.NativeVerbs). See README.md.
+# libdisni.so: DiSNI's native functions and ours (io.regionfs.net.verbs.disni.NativeVerbs). See README.md.
 #   make [BUILD=DIR]   the library; its default place is ../target/native
 #   make bench         rdma-bench, what the data path is measured against, beside it
 CC ?= cc

@@ -17,7 +17,7 @@
 #undef ibv_reg_mr_iova
 
 #define DISNI(type, name) JNIEXPORT type JNICALL Java_com_ibm_disni_verbs_impl_NativeDispatcher__1##name
-#define OURS(type, name) JNIEXPORT type JNICALL Java_io_regionfs_verbs_disni_NativeVerbs_##name
+#define OURS(type, name) JNIEXPORT type JNICALL Java_io_regionfs_net_verbs_disni_NativeVerbs_##name
 
 /* load.c: the functions of libibverbs and librdmacm, found when the first event channel is made. */
 

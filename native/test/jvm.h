@@ -29,7 +29,7 @@ jbyteArray array_of(const void *bytes, jsize length);
 void forget(jobject object);
 
 #define D(type, name, ...) type Java_com_ibm_disni_verbs_impl_NativeDispatcher__1##name(JNIEnv *, jobject, ##__VA_ARGS__);
-#define V(type, name, ...) type Java_io_regionfs_verbs_disni_NativeVerbs_##name(JNIEnv *, jclass, ##__VA_ARGS__);
+#define V(type, name, ...) type Java_io_regionfs_net_verbs_disni_NativeVerbs_##name(JNIEnv *, jclass, ##__VA_ARGS__);
 #define FUNCTIONS \
     D(jint, getCmEvent, jlong, jlong, jlong, jint) D(jlong, createId, jlong, jshort) \
     D(jlong, createQP, jlong, jlong, jlong, jlong, jint, jint, jint, jint) D(void, bindAddr, jlong, jlong) \
@@ -64,7 +64,7 @@ jlong Java_com_ibm_disni_util_NativeAffinity__1getAffinity(JNIEnv *, jclass);
 
 /* DISNI(name, ...) calls one of DiSNI's functions, OURS(name, ...) one of NativeVerbs. */
 #define DISNI(name, ...) Java_com_ibm_disni_verbs_impl_NativeDispatcher__1##name(jvm(), NULL, ##__VA_ARGS__)
-#define OURS(name, ...) Java_io_regionfs_verbs_disni_NativeVerbs_##name(jvm(), NULL, ##__VA_ARGS__)
+#define OURS(name, ...) Java_io_regionfs_net_verbs_disni_NativeVerbs_##name(jvm(), NULL, ##__VA_ARGS__)
 
 static inline jlong at(const void *pointer) { return (jlong)(intptr_t)pointer; }
 

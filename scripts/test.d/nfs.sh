@@ -5,7 +5,7 @@
 test_nfs() {
   local reports=$top/target/nfs-reports java status=0
   need_packages /usr/sbin/exportfs:nfs-kernel-server /usr/sbin/mkfs.ext4:e2fsprogs
-  compile_tests io/regionfs/persist/NfsTargetTest
+  compile_tests io/regionfs/copy/persist/NfsTargetTest
   mapfile -t java < <(launcher "$reports" -Xmx512m -Dregionfs.nfs=/tmp/nfs -Djava.io.tmpdir=/tmp/nfs/local \
     -Dregionfs.test.patience=4 && selected NfsTargetTest)
   rm -rf -- "$reports"

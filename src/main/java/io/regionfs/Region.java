@@ -1,15 +1,15 @@
 package io.regionfs;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.data.WordCall;
-import io.regionfs.data.WordCondition;
-import io.regionfs.data.remote.MemoryBatch;
-import io.regionfs.data.remote.MemoryPath;
-import io.regionfs.data.remote.OpenMemory;
-import io.regionfs.data.remote.RemoteMemory;
-import io.regionfs.model.FsException;
-import io.regionfs.structures.ChangePolling;
-import io.regionfs.structures.XxHash64;
+import io.regionfs.base.model.FsException;
+import io.regionfs.client.structures.ChangePolling;
+import io.regionfs.client.structures.XxHash64;
+import io.regionfs.memory.WordCall;
+import io.regionfs.memory.WordCondition;
+import io.regionfs.memory.remote.MemoryBatch;
+import io.regionfs.memory.remote.MemoryPath;
+import io.regionfs.memory.remote.OpenMemory;
+import io.regionfs.memory.remote.RemoteMemory;
 import java.io.Closeable;
 import java.io.IOException;
 import java.lang.ref.Reference;

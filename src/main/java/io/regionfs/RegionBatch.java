@@ -1,9 +1,9 @@
 package io.regionfs;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import io.regionfs.data.remote.MemoryBatch;
-import io.regionfs.data.remote.RemoteMemory;
-import io.regionfs.model.FsException;
+import io.regionfs.base.model.FsException;
+import io.regionfs.memory.remote.MemoryBatch;
+import io.regionfs.memory.remote.RemoteMemory;
 import java.io.IOException;
 import java.lang.ref.Reference;
 import java.util.ArrayList;

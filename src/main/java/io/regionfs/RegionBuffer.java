@@ -1,10 +1,10 @@
 package io.regionfs;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.posix.Memory;
-import io.regionfs.verbs.Access;
-import io.regionfs.verbs.Fabric;
-import io.regionfs.verbs.RegisteredMemory;
+import io.regionfs.base.posix.Memory;
+import io.regionfs.net.verbs.Access;
+import io.regionfs.net.verbs.Fabric;
+import io.regionfs.net.verbs.RegisteredMemory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ReadOnlyBufferException;

@@ -1,6 +1,6 @@
 package io.regionfs;
 
-import io.regionfs.model.FsException;
+import io.regionfs.base.model.FsException;
 import java.io.IOException;
 
 /** Says why an operation on a {@link Region} failed. */

@@ -2,11 +2,11 @@ package io.regionfs;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.model.FsException;
-import io.regionfs.structures.HeapAccess;
-import io.regionfs.structures.HeapLayout;
-import io.regionfs.structures.LockClock;
-import io.regionfs.structures.Steps;
+import io.regionfs.base.model.FsException;
+import io.regionfs.client.structures.HeapAccess;
+import io.regionfs.client.structures.HeapLayout;
+import io.regionfs.client.structures.LockClock;
+import io.regionfs.client.structures.Steps;
 import java.io.IOException;
 
 /**

@@ -2,11 +2,11 @@ package io.regionfs;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.model.FsException;
-import io.regionfs.structures.LockClock;
-import io.regionfs.structures.RecordAccess;
-import io.regionfs.structures.RecordLayout;
-import io.regionfs.structures.Steps;
+import io.regionfs.base.model.FsException;
+import io.regionfs.client.structures.LockClock;
+import io.regionfs.client.structures.RecordAccess;
+import io.regionfs.client.structures.RecordLayout;
+import io.regionfs.client.structures.Steps;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;

@@ -1,9 +1,9 @@
 package io.regionfs;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.data.remote.MemoryBatch;
-import io.regionfs.data.remote.RemoteMemory;
-import io.regionfs.structures.Steps;
+import io.regionfs.client.structures.Steps;
+import io.regionfs.memory.remote.MemoryBatch;
+import io.regionfs.memory.remote.RemoteMemory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;

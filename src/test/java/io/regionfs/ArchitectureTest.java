@@ -10,7 +10,7 @@ import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
-import io.regionfs.model.Errno;
+import io.regionfs.base.model.Errno;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -34,36 +34,37 @@ class ArchitectureTest {
 
   private static final Set<String> BELOW_PROCESSES =
       Set.of(
-          "monitor",
-          "admin",
+          "daemon.monitor",
+          "daemon.admin",
           "client",
-          "fuse",
+          "fs.fuse",
           "fs",
-          "data",
-          "dataserver",
-          "cache",
-          "replication",
-          "store",
-          "origin",
-          "placement",
-          "delegation",
-          "metaserver",
-          "meta",
-          "rpc",
-          "verbs",
-          "auth",
-          "archive",
-          "bucket",
-          "restart",
-          "posix",
+          "memory",
+          "memory.server",
+          "caching",
+          "memory.replication",
+          "memory.store",
+          "caching.origin",
+          "memory.placement",
+          "metadata.delegation",
+          "metadata.server",
+          "metadata.state",
+          "metadata",
+          "net.rpc",
+          "net.verbs",
+          "net.auth",
+          "copy.archive",
+          "net.s3",
+          "base.restart",
+          "base.posix",
           "proto",
-          "model");
+          "base.model");
 
   private static final Set<String> BELOW_STORE =
-      Set.of("data", "meta", "verbs", "rpc", "proto", "posix", "model");
+      Set.of("memory", "metadata", "net.verbs", "net.rpc", "proto", "base.posix", "base.model");
 
   /** Every package may import it. */
-  private static final String THREADS = "threads";
+  private static final String THREADS = "base.threads";
 
   /** The root package: the public classes. */
   private static final String LIBRARY = "io.regionfs";
@@ -71,97 +72,163 @@ class ArchitectureTest {
   /** Each package with its leaves, and the packages it may import. */
   private static final Map<String, Set<String>> MAY_IMPORT =
       Map.ofEntries(
-          Map.entry("model", Set.of()),
+          Map.entry("base.model", Set.of()),
           Map.entry(THREADS, Set.of()),
           Map.entry("proto", Set.of()),
-          Map.entry("bucket", Set.of("posix")),
-          Map.entry("posix", Set.of("model")),
-          Map.entry("auth", Set.of("posix")),
-          Map.entry("archive", Set.of("posix", "model")),
-          Map.entry("rpc", Set.of("verbs", "auth", "proto", "posix", "model")),
-          Map.entry("verbs", Set.of("auth", "posix", "model")),
-          Map.entry("meta", Set.of("rpc", "proto", "model")),
-          Map.entry("metaserver", Set.of("auth", "meta", "rpc", "proto", "posix", "model")),
-          Map.entry("delegation", Set.of("metaserver", "meta", "proto", "model")),
+          Map.entry("net.s3", Set.of("base.posix")),
+          Map.entry("base.posix", Set.of("base.model")),
+          Map.entry("net.auth", Set.of("base.posix")),
+          Map.entry("copy.archive", Set.of("base.posix", "base.model")),
           Map.entry(
-              "origin",
+              "net.rpc", Set.of("net.verbs", "net.auth", "proto", "base.posix", "base.model")),
+          Map.entry("net.verbs", Set.of("net.auth", "base.posix", "base.model")),
+          Map.entry("metadata", Set.of("net.rpc", "proto", "base.model")),
+          Map.entry(
+              "metadata.state",
+              Set.of("net.auth", "metadata", "net.rpc", "proto", "base.posix", "base.model")),
+          Map.entry(
+              "metadata.server",
               Set.of(
-                  "archive", "bucket", "auth", "data", "meta", "rpc", "proto", "posix", "model")),
-          Map.entry("placement", Set.of("meta", "model")),
-          Map.entry("data", Set.of("placement", "verbs", "meta", "rpc", "proto", "posix", "model")),
-          Map.entry("restart", Set.of("posix", "model")),
-          Map.entry("store", with(BELOW_STORE, "restart")),
-          Map.entry("replication", with(BELOW_STORE, "store", "placement")),
-          Map.entry("cache", with(BELOW_STORE, "store", "replication")),
-          Map.entry("dataserver", with(BELOW_STORE, "store", "replication", "cache")),
-          Map.entry("fs", Set.of("restart", "placement", "meta", "data", "posix", "model")),
-          Map.entry("fuse", Set.of("restart", "fs", "data", "posix", "model")),
+                  "metadata.state",
+                  "net.auth",
+                  "metadata",
+                  "net.rpc",
+                  "proto",
+                  "base.posix",
+                  "base.model")),
+          Map.entry(
+              "metadata.delegation",
+              Set.of("metadata.server", "metadata.state", "metadata", "proto", "base.model")),
+          Map.entry(
+              "caching.origin",
+              Set.of(
+                  "copy.archive",
+                  "net.s3",
+                  "net.auth",
+                  "memory",
+                  "metadata",
+                  "net.rpc",
+                  "proto",
+                  "base.posix",
+                  "base.model")),
+          Map.entry("memory.placement", Set.of("metadata", "base.model")),
+          Map.entry(
+              "memory",
+              Set.of(
+                  "memory.placement",
+                  "net.verbs",
+                  "metadata",
+                  "net.rpc",
+                  "proto",
+                  "base.posix",
+                  "base.model")),
+          Map.entry("base.restart", Set.of("base.posix", "base.model")),
+          Map.entry("memory.store", with(BELOW_STORE, "base.restart")),
+          Map.entry("memory.replication", with(BELOW_STORE, "memory.store", "memory.placement")),
+          Map.entry("caching", with(BELOW_STORE, "memory.store", "memory.replication")),
+          Map.entry(
+              "memory.server", with(BELOW_STORE, "memory.store", "memory.replication", "caching")),
+          Map.entry(
+              "fs",
+              Set.of(
+                  "base.restart",
+                  "memory.placement",
+                  "metadata",
+                  "memory",
+                  "base.posix",
+                  "base.model")),
+          Map.entry("fs.fuse", Set.of("base.restart", "fs", "memory", "base.posix", "base.model")),
           Map.entry(
               "client",
               Set.of(
-                  "fs", "origin", "data", "meta", "verbs", "auth", "rpc", "proto", "posix",
-                  "model")),
-          Map.entry("nio", Set.of("client", "fs", "data", "verbs", "posix", "model")),
-          Map.entry("structures", Set.of("posix", "model")),
-          Map.entry(LIBRARY, Set.of("structures", "data", "verbs", "posix", "model")),
-          Map.entry(
-              "admin",
-              Set.of("bucket", "placement", "client", "meta", "rpc", "proto", "posix", "model")),
-          Map.entry(
-              "monitor",
-              Set.of(
-                  "admin",
-                  "client",
-                  "fuse",
-                  "cache",
-                  "replication",
-                  "restart",
-                  "store",
-                  "data",
-                  "meta",
-                  "verbs",
-                  "rpc",
+                  "fs",
+                  "caching.origin",
+                  "memory",
+                  "metadata",
+                  "net.verbs",
+                  "net.auth",
+                  "net.rpc",
                   "proto",
-                  "posix",
-                  "model")),
+                  "base.posix",
+                  "base.model")),
+          Map.entry(
+              "client.nio",
+              Set.of("client", "fs", "memory", "net.verbs", "base.posix", "base.model")),
+          Map.entry("client.structures", Set.of("base.posix", "base.model")),
+          Map.entry(
+              LIBRARY,
+              Set.of("client.structures", "memory", "net.verbs", "base.posix", "base.model")),
+          Map.entry(
+              "daemon.admin",
+              Set.of(
+                  "net.s3",
+                  "memory.placement",
+                  "client",
+                  "metadata",
+                  "net.rpc",
+                  "proto",
+                  "base.posix",
+                  "base.model")),
+          Map.entry(
+              "daemon.monitor",
+              Set.of(
+                  "daemon.admin",
+                  "client",
+                  "fs.fuse",
+                  "caching",
+                  "memory.replication",
+                  "base.restart",
+                  "memory.store",
+                  "memory",
+                  "metadata",
+                  "net.verbs",
+                  "net.rpc",
+                  "proto",
+                  "base.posix",
+                  "base.model")),
           Map.entry("daemon", BELOW_PROCESSES),
-          Map.entry("csi", Set.of("bucket", "admin", "posix", "model")),
-          Map.entry("kubernetes", Set.of("csi", "daemon", "admin", "posix", "model")),
-          Map.entry("persist", Set.of("archive", "bucket", "posix", "model")),
-          Map.entry("doctor", Set.of("admin", "client", "daemon", "model", "posix", "verbs")),
-          Map.entry("temporary", with(BELOW_PROCESSES, "daemon", "doctor")),
+          Map.entry("kubernetes.csi", Set.of("net.s3", "daemon.admin", "base.posix", "base.model")),
+          Map.entry(
+              "kubernetes",
+              Set.of("kubernetes.csi", "daemon", "daemon.admin", "base.posix", "base.model")),
+          Map.entry("copy.persist", Set.of("copy.archive", "net.s3", "base.posix", "base.model")),
+          Map.entry(
+              "daemon.doctor",
+              Set.of("daemon.admin", "client", "daemon", "base.model", "base.posix", "net.verbs")),
+          Map.entry("jobs", with(BELOW_PROCESSES, "daemon", "daemon.doctor")),
           Map.entry(
               "cli",
               with(
                   BELOW_PROCESSES,
                   "daemon",
-                  "csi",
+                  "kubernetes.csi",
                   "kubernetes",
-                  "persist",
-                  "doctor",
-                  "temporary")));
+                  "copy.persist",
+                  "daemon.doctor",
+                  "jobs")));
 
   /** The parts of large layers, each with the packages of its own layer that it may import. */
   private static final Map<String, Set<String>> MAY_IMPORT_WITHIN =
       Map.ofEntries(
-          Map.entry("posix", Set.of()),
-          Map.entry("posix.memory", Set.of("posix")),
-          Map.entry("posix.mounts", Set.of("posix")),
-          Map.entry("posix.processes", Set.of("posix")),
-          Map.entry("archive", Set.of()),
-          Map.entry("meta", Set.of()),
-          Map.entry("metaserver.state.records", Set.of()),
-          Map.entry("metaserver.state.commands", Set.of("metaserver.state.records")),
-          Map.entry("data", Set.of()),
-          Map.entry("data.homes", Set.of("data")),
-          Map.entry("data.parts", Set.of("data")),
-          Map.entry("store.files", Set.of()),
-          Map.entry("store.slots", Set.of()),
-          Map.entry("store.keys", Set.of("store.files", "store.slots")),
+          Map.entry("base.posix", Set.of()),
+          Map.entry("base.posix.memory", Set.of("base.posix")),
+          Map.entry("base.posix.mounts", Set.of("base.posix")),
+          Map.entry("base.posix.processes", Set.of("base.posix")),
+          Map.entry("copy.archive", Set.of()),
+          Map.entry("metadata", Set.of()),
+          Map.entry("metadata.state.records", Set.of()),
+          Map.entry("metadata.state.commands", Set.of("metadata.state.records")),
+          Map.entry("memory", Set.of()),
+          Map.entry("memory.homes", Set.of("memory")),
+          Map.entry("memory.parts", Set.of("memory")),
+          Map.entry("memory.store.files", Set.of()),
+          Map.entry("memory.store.slots", Set.of()),
+          Map.entry("memory.store.keys", Set.of("memory.store.files", "memory.store.slots")),
           Map.entry("fs.options", Set.of()),
           Map.entry("fs.inodes", Set.of("fs.options", "fs.pages")),
           Map.entry("fs.xattrs", Set.of("fs.options", "fs.inodes")),
-          Map.entry("fuse.races", Set.of("fuse.cache", "fuse.cache.own", "fuse.protocol")));
+          Map.entry(
+              "fs.fuse.races", Set.of("fs.fuse.cache", "fs.fuse.cache.own", "fs.fuse.protocol")));
 
   /**
    * Packages whose classes are public mainly for their own layer, and the other layers that may
@@ -169,21 +236,35 @@ class ArchitectureTest {
    */
   private static final Map<String, Set<String>> IMPORTED_ONLY_BY =
       Map.ofEntries(
-          Map.entry("archive.snapshot", Set.of("persist", "temporary")),
+          Map.entry("copy.archive.snapshot", Set.of("copy.persist", "temporary")),
           Map.entry(
-              "meta.client",
-              Set.of("cache", "origin", "client", "monitor", "daemon", "temporary", "cli")),
-          Map.entry("data.homes", Set.of("store", "client", "monitor", "daemon")),
-          Map.entry("data.parts", Set.of("client", "daemon")),
+              "metadata.client",
+              Set.of(
+                  "caching",
+                  "caching.origin",
+                  "client",
+                  "daemon.monitor",
+                  "daemon",
+                  "jobs",
+                  "cli")),
+          Map.entry("memory.homes", Set.of("memory.store", "client", "daemon.monitor", "daemon")),
+          Map.entry("memory.parts", Set.of("client", "daemon")),
           Map.entry(
-              "data.remote",
-              Set.of("replication", "cache", "dataserver", "client", "nio", "daemon", LIBRARY)),
-          Map.entry("store.files", Set.of("replication", "cache", "daemon")),
-          Map.entry("store.keys", Set.of("replication", "dataserver", "daemon")),
+              "memory.remote",
+              Set.of(
+                  "memory.replication",
+                  "caching",
+                  "memory.server",
+                  "client",
+                  "client.nio",
+                  "daemon",
+                  LIBRARY)),
+          Map.entry("memory.store.files", Set.of("memory.replication", "caching", "daemon")),
+          Map.entry("memory.store.keys", Set.of("memory.replication", "memory.server", "daemon")),
           Map.entry("fs.inodes", Set.of()),
           Map.entry("fs.xattrs", Set.of()),
-          Map.entry("fuse.races", Set.of()),
-          Map.entry("fuse.handlers", Set.of("daemon")));
+          Map.entry("fs.fuse.races", Set.of()),
+          Map.entry("fs.fuse.handlers", Set.of("daemon")));
 
   /**
    * All that others may use of the state machine's records and commands. None of it changes the
@@ -242,7 +323,7 @@ class ArchitectureTest {
 
   @Test
   void onlyTheStateMachineChangesTheState() {
-    String state = BASE + "metaserver.state";
+    String state = BASE + "metadata.state";
     assertThat(
             CLASSES.stream()
                 .filter(user -> !user.getPackageName().startsWith(state))
@@ -257,7 +338,7 @@ class ArchitectureTest {
   /** The simulator asserts that the namespace never opens this door for today's commands. */
   @Test
   void whatReplaysOldEntriesHasOneDoor() {
-    String state = BASE + "metaserver.state";
+    String state = BASE + "metadata.state";
     String legacy = state + ".legacy";
     List<JavaClass> outside =
         CLASSES.stream().filter(one -> !one.getPackageName().equals(legacy)).toList();
@@ -282,7 +363,7 @@ class ArchitectureTest {
             .collect(Collectors.groupingBy(PackageUse::packageOf, Collectors.counting()));
     assertThat(files.keySet())
         .filteredOn(name -> files.getOrDefault(name, 0L) > 45)
-        .isSubsetOf(BASE + "verbs.disni", BASE + "verbs.soft");
+        .isSubsetOf(BASE + "net.verbs.disni", BASE + "net.verbs.soft");
   }
 
   private static boolean mayImport(String layer, String other) {
@@ -291,13 +372,16 @@ class ArchitectureTest {
         || MAY_IMPORT.getOrDefault(layer, Set.of()).contains(other);
   }
 
+  /** The nearest package on the map, or else the top-level package. */
   private static String layerOf(String packageName) {
     if (packageName.length() < BASE.length()) {
       return LIBRARY;
     }
-    String below = packageName.substring(BASE.length());
-    int dot = below.indexOf('.');
-    return dot < 0 ? below : below.substring(0, dot);
+    String layer = packageName.substring(BASE.length());
+    while (!MAY_IMPORT.containsKey(layer) && layer.contains(".")) {
+      layer = layer.substring(0, layer.lastIndexOf('.'));
+    }
+    return layer;
   }
 
   @Test
@@ -317,11 +401,12 @@ class ArchitectureTest {
   @Test
   void theCacheHasNoCycleOfMoreThanThreeClasses() {
     Map<String, Set<String>> uses = new TreeMap<>();
-    for (JavaClass user : CLASSES.that(JavaClass.Predicates.resideInAPackage(BASE + "cache.."))) {
+    for (JavaClass user :
+        CLASSES.stream().filter(one -> layerOf(one.getPackageName()).equals("caching")).toList()) {
       Set<String> used = uses.computeIfAbsent(fileOf(user), key -> new TreeSet<>());
       user.getDirectDependenciesFromSelf().forEach(one -> used.add(fileOf(one.getTargetClass())));
     }
-    assertThat(uses).containsKey(BASE + "cache.Upstream");
+    assertThat(uses).containsKey(BASE + "caching.Upstream");
     for (String start : uses.keySet()) {
       assertThat(reachedFrom(start, uses))
           .filteredOn(other -> reachedFrom(other, uses).contains(start))
@@ -348,43 +433,55 @@ class ArchitectureTest {
     onlyIn(
         "the C library's binding",
         new String[] {"jnr.."},
-        "io.regionfs.posix..",
-        "io.regionfs.fuse..");
-    onlyIn("jnr-fuse", new String[] {"ru.serce.."}, "io.regionfs.fuse..");
+        "io.regionfs.base.posix..",
+        "io.regionfs.fs.fuse..");
+    onlyIn("jnr-fuse", new String[] {"ru.serce.."}, "io.regionfs.fs.fuse..");
     onlyIn(
         "DiSNI",
         new String[] {"com.ibm.disni.."},
-        "io.regionfs.auth.cm..",
-        "io.regionfs.verbs.disni..",
-        "io.regionfs.verbs.soft..",
-        "io.regionfs.rpc.darpc..");
-    onlyIn("DaRPC", new String[] {"com.ibm.darpc.."}, "io.regionfs.rpc.darpc..");
+        "io.regionfs.net.auth.cm..",
+        "io.regionfs.net.verbs.disni..",
+        "io.regionfs.net.verbs.soft..",
+        "io.regionfs.net.rpc.darpc..");
+    onlyIn("DaRPC", new String[] {"com.ibm.darpc.."}, "io.regionfs.net.rpc.darpc..");
     onlyIn(
         "the Raft engine",
         new String[] {"com.alipay..", "org.rocksdb..", "com.lmax.."},
-        "io.regionfs.metaserver.raft..");
+        "io.regionfs.metadata.server.raft..");
     onlyIn(
         "netty",
         new String[] {"io.netty.."},
-        "io.regionfs.csi",
-        "io.regionfs.bucket",
-        "io.regionfs.auth.tls..",
-        "io.regionfs.metaserver.raft..");
+        "io.regionfs.kubernetes.csi",
+        "io.regionfs.net.s3",
+        "io.regionfs.net.auth.tls..",
+        "io.regionfs.metadata.server.raft..");
     onlyIn(
         "Micrometer",
         new String[] {"io.micrometer.."},
-        "io.regionfs.metaserver",
-        "io.regionfs.metaserver.term",
-        "io.regionfs.monitor",
-        "io.regionfs.daemon..");
+        "io.regionfs.metadata.server",
+        "io.regionfs.metadata.server.term",
+        "io.regionfs.daemon.monitor",
+        "io.regionfs.daemon",
+        "io.regionfs.daemon.meta",
+        "io.regionfs.daemon.options",
+        "io.regionfs.daemon.state");
     onlyIn(
-        "gRPC", new String[] {"io.grpc..", "csi.v1..", "pluginregistration.."}, "io.regionfs.csi");
-    onlyIn("the AWS SDK", new String[] {"software.amazon.."}, "io.regionfs.bucket");
-    onlyIn("Gson", new String[] {"com.google.gson.."}, "io.regionfs.admin", "io.regionfs.persist");
-    onlyIn("JLine", new String[] {"org.jline.."}, "io.regionfs.cli..", "io.regionfs.temporary..");
+        "gRPC",
+        new String[] {"io.grpc..", "csi.v1..", "pluginregistration.."},
+        "io.regionfs.kubernetes.csi");
+    onlyIn("the AWS SDK", new String[] {"software.amazon.."}, "io.regionfs.net.s3");
+    onlyIn(
+        "Gson",
+        new String[] {"com.google.gson.."},
+        "io.regionfs.daemon.admin",
+        "io.regionfs.copy.persist");
+    onlyIn("JLine", new String[] {"org.jline.."}, "io.regionfs.cli..", "io.regionfs.jobs..");
     onlyIn("picocli", new String[] {"picocli.."}, "io.regionfs.cli..");
     onlyIn(
-        "raw memory", new String[] {"sun.misc.."}, "io.regionfs.posix..", "com.ibm.disni.util..");
+        "raw memory",
+        new String[] {"sun.misc.."},
+        "io.regionfs.base.posix..",
+        "com.ibm.disni.util..");
   }
 
   /**
@@ -446,13 +543,13 @@ class ArchitectureTest {
                 "java.util.concurrent.(TimeUnit.(sleep|timed)|locks.(LockSupport|ReentrantLock)).*",
                 "java.(security.SecureRandom|util.concurrent.(Semaphore|CountDownLatch)).*",
                 "java.util.concurrent.CompletableFuture.(get|join|\\w*Timeout)\\(.*",
-                "io.regionfs.threads.(DaemonThreads|SystemEnvironment).*"));
+                "io.regionfs.base.threads.(DaemonThreads|SystemEnvironment).*"));
     assertThat(
             CLASSES.stream()
                 .filter(c ->
                     c.getPackageName()
                         .matches(
-                            "io.regionfs.(replication|metaserver(?!.raft).*|cache.*|origin|meta(.client)?|fs.*|delegation|data.*|placement|store.*)"))
+                            "io.regionfs.(metadata(?!.server.raft)|memory|caching|fs(?!.fuse)).*"))
                 .flatMap(c -> c.getAccessesFromSelf().stream())
                 .filter(access -> direct.matcher(access.getTarget().getFullName()).matches()))
         .isEmpty();
@@ -462,9 +559,7 @@ class ArchitectureTest {
   void theLeaderKnowsChangesOfNamesOnlyByTheirDescriptions() {
     noClasses()
         .that()
-        .resideInAPackage("io.regionfs.metaserver..")
-        .and()
-        .resideOutsideOfPackage("io.regionfs.metaserver.state..")
+        .resideInAPackage("io.regionfs.metadata.server..")
         .should()
         .dependOnClassesThat()
         .haveNameMatching("io.regionfs.proto.(Link|Remove|Rename)")

@@ -2,8 +2,8 @@ package io.regionfs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.net.verbs.Atomics;
 import io.regionfs.testing.Rounds;
-import io.regionfs.verbs.Atomics;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.charset.StandardCharsets;

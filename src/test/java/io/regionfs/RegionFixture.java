@@ -1,15 +1,15 @@
 package io.regionfs;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.data.RemoteHost;
-import io.regionfs.data.homes.RemoteOptions;
-import io.regionfs.data.remote.OpenMemory;
-import io.regionfs.data.remote.RemoteRegions;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Layout;
-import io.regionfs.verbs.Atomics;
-import io.regionfs.verbs.Fabric;
-import io.regionfs.verbs.soft.SeatedDevice;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Layout;
+import io.regionfs.memory.RemoteHost;
+import io.regionfs.memory.homes.RemoteOptions;
+import io.regionfs.memory.remote.OpenMemory;
+import io.regionfs.memory.remote.RemoteRegions;
+import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.Fabric;
+import io.regionfs.net.verbs.soft.SeatedDevice;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 

@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.RegionException.Reason;
-import io.regionfs.structures.FakeMemory;
-import io.regionfs.structures.HeapAccess;
-import io.regionfs.structures.HeapLayout;
-import io.regionfs.verbs.Atomics;
+import io.regionfs.client.structures.FakeMemory;
+import io.regionfs.client.structures.HeapAccess;
+import io.regionfs.client.structures.HeapLayout;
+import io.regionfs.net.verbs.Atomics;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -3,11 +3,11 @@ package io.regionfs;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.structures.FakeMemory;
-import io.regionfs.structures.RecordAccess;
-import io.regionfs.structures.RecordLayout;
-import io.regionfs.structures.XxHash64;
-import io.regionfs.verbs.Atomics;
+import io.regionfs.client.structures.FakeMemory;
+import io.regionfs.client.structures.RecordAccess;
+import io.regionfs.client.structures.RecordLayout;
+import io.regionfs.client.structures.XxHash64;
+import io.regionfs.net.verbs.Atomics;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;

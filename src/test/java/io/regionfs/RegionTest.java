@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.management.ThreadMXBean;
 import io.regionfs.RegionException.Reason;
-import io.regionfs.verbs.Atomics;
+import io.regionfs.net.verbs.Atomics;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;

@@ -1,8 +1,8 @@
 package io.regionfs.cli;
 
+import io.regionfs.base.model.UserInput;
+import io.regionfs.base.posix.TextFiles;
 import io.regionfs.daemon.state.Directories;
-import io.regionfs.model.UserInput;
-import io.regionfs.posix.TextFiles;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;

@@ -1,7 +1,7 @@
 package io.regionfs.cli;
 
+import io.regionfs.base.model.UserInput;
 import io.regionfs.cli.up.RunCommand;
-import io.regionfs.model.UserInput;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;

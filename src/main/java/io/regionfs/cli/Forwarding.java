@@ -1,14 +1,14 @@
 package io.regionfs.cli;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.cli.lookup.ImpliedMount;
 import io.regionfs.cli.output.Reporters;
 import io.regionfs.cli.placement.DrainCommand;
 import io.regionfs.cli.status.TopCommand;
-import io.regionfs.posix.mounts.MountTable;
-import io.regionfs.temporary.JobMount;
-import io.regionfs.temporary.RemoteCluster;
-import io.regionfs.temporary.RemoteMount;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.jobs.JobMount;
+import io.regionfs.jobs.RemoteCluster;
+import io.regionfs.jobs.RemoteMount;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

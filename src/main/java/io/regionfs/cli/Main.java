@@ -1,6 +1,10 @@
 package io.regionfs.cli;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.Release;
+import io.regionfs.base.model.UserInput;
+import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.cli.bench.BenchCommand;
 import io.regionfs.cli.bench.FabricCommand;
 import io.regionfs.cli.cache.CacheCommand;
@@ -51,11 +55,7 @@ import io.regionfs.cli.up.DownCommand;
 import io.regionfs.cli.up.RunCommand;
 import io.regionfs.cli.up.UpCommand;
 import io.regionfs.daemon.Launch;
-import io.regionfs.model.FsException;
-import io.regionfs.model.Release;
-import io.regionfs.model.UserInput;
-import io.regionfs.posix.ShellWords;
-import io.regionfs.posix.processes.Processes;
+import io.regionfs.daemon.admin.CommandException;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;

@@ -1,7 +1,7 @@
 package io.regionfs.client;
 
-import io.regionfs.model.SocketName;
-import io.regionfs.model.UserInput;
+import io.regionfs.base.model.SocketName;
+import io.regionfs.base.model.UserInput;
 import java.io.IOException;
 import java.net.DatagramSocket;
 import java.net.Inet4Address;

@@ -1,18 +1,18 @@
 package io.regionfs.client;
 
-import io.regionfs.model.Errno;
+import io.regionfs.base.model.Errno;
+import io.regionfs.net.rpc.ClusterMember;
+import io.regionfs.net.rpc.Refusal;
+import io.regionfs.net.rpc.RpcHandler;
+import io.regionfs.net.rpc.RpcResponder;
+import io.regionfs.net.verbs.FabricListener;
+import io.regionfs.net.verbs.MemoryAlias;
+import io.regionfs.net.verbs.lanes.AcceptedLanes;
 import io.regionfs.proto.LaneCall;
 import io.regionfs.proto.LaneReply;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.Sender;
-import io.regionfs.rpc.ClusterMember;
-import io.regionfs.rpc.Refusal;
-import io.regionfs.rpc.RpcHandler;
-import io.regionfs.rpc.RpcResponder;
-import io.regionfs.verbs.FabricListener;
-import io.regionfs.verbs.MemoryAlias;
-import io.regionfs.verbs.lanes.AcceptedLanes;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 

@@ -1,7 +1,7 @@
 package io.regionfs.client;
 
-import io.regionfs.auth.DefaultSecret;
-import io.regionfs.verbs.disni.FabricRequest;
+import io.regionfs.net.auth.DefaultSecret;
+import io.regionfs.net.verbs.disni.FabricRequest;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -1,9 +1,9 @@
 package io.regionfs.client;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.rpc.RpcHandler;
-import io.regionfs.rpc.RpcServer;
-import io.regionfs.rpc.RpcTransport;
+import io.regionfs.net.rpc.RpcHandler;
+import io.regionfs.net.rpc.RpcServer;
+import io.regionfs.net.rpc.RpcTransport;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

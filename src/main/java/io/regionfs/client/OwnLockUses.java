@@ -1,9 +1,9 @@
 package io.regionfs.client;
 
-import io.regionfs.data.words.WordWaiter;
-import io.regionfs.meta.Lock;
-import io.regionfs.meta.client.MetadataClient;
-import io.regionfs.meta.client.OwnLock;
+import io.regionfs.memory.words.WordWaiter;
+import io.regionfs.metadata.Lock;
+import io.regionfs.metadata.client.MetadataClient;
+import io.regionfs.metadata.client.OwnLock;
 import io.regionfs.proto.LockUse;
 import io.regionfs.proto.LockUseQuery;
 import io.regionfs.proto.LockUses;

@@ -1,7 +1,7 @@
 package io.regionfs.client;
 
-import io.regionfs.auth.ClusterSecret;
-import io.regionfs.verbs.disni.FabricSelection;
+import io.regionfs.net.auth.ClusterSecret;
+import io.regionfs.net.verbs.disni.FabricSelection;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.file.Path;

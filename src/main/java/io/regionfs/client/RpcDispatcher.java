@@ -1,13 +1,13 @@
 package io.regionfs.client;
 
-import io.regionfs.model.Errno;
+import io.regionfs.base.model.Errno;
+import io.regionfs.net.rpc.ClusterMember;
+import io.regionfs.net.rpc.Refusal;
+import io.regionfs.net.rpc.RpcHandler;
+import io.regionfs.net.rpc.RpcResponder;
+import io.regionfs.net.verbs.FabricListener;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
-import io.regionfs.rpc.ClusterMember;
-import io.regionfs.rpc.Refusal;
-import io.regionfs.rpc.RpcHandler;
-import io.regionfs.rpc.RpcResponder;
-import io.regionfs.verbs.FabricListener;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;

@@ -1,14 +1,14 @@
 package io.regionfs.client;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.auth.ClusterSecret;
-import io.regionfs.meta.Messages;
-import io.regionfs.rpc.RpcTransport;
-import io.regionfs.rpc.darpc.DarpcOptions;
-import io.regionfs.rpc.darpc.DarpcTransport;
-import io.regionfs.rpc.links.MultiLinkTransport;
-import io.regionfs.threads.SystemEnvironment;
-import io.regionfs.verbs.disni.FabricSelection;
+import io.regionfs.base.threads.SystemEnvironment;
+import io.regionfs.metadata.Messages;
+import io.regionfs.net.auth.ClusterSecret;
+import io.regionfs.net.rpc.RpcTransport;
+import io.regionfs.net.rpc.darpc.DarpcOptions;
+import io.regionfs.net.rpc.darpc.DarpcTransport;
+import io.regionfs.net.rpc.links.MultiLinkTransport;
+import io.regionfs.net.verbs.disni.FabricSelection;
 import java.net.InetAddress;
 import java.util.List;
 

@@ -1,18 +1,18 @@
 package io.regionfs.client;
 
-import io.regionfs.auth.RefusedException;
-import io.regionfs.meta.ClusterVersion;
-import io.regionfs.meta.Messages;
-import io.regionfs.meta.MetadataProtocol;
-import io.regionfs.model.Errno;
+import io.regionfs.base.model.Errno;
+import io.regionfs.metadata.ClusterVersion;
+import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.MetadataProtocol;
+import io.regionfs.net.auth.RefusedException;
+import io.regionfs.net.rpc.RpcClient;
+import io.regionfs.net.rpc.RpcException;
+import io.regionfs.net.rpc.RpcTransport;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import io.regionfs.proto.ServiceReport;
-import io.regionfs.rpc.RpcClient;
-import io.regionfs.rpc.RpcException;
-import io.regionfs.rpc.RpcTransport;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;

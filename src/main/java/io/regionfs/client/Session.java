@@ -1,17 +1,17 @@
 package io.regionfs.client;
 
-import io.regionfs.data.Regions;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.NodeId;
 import io.regionfs.fs.NodeLease;
 import io.regionfs.fs.RegionFileSystem;
 import io.regionfs.fs.options.FsOptions;
-import io.regionfs.meta.client.Membership;
-import io.regionfs.meta.client.MetadataClient;
-import io.regionfs.meta.client.RecallHandler;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.NodeId;
+import io.regionfs.memory.Regions;
+import io.regionfs.metadata.client.Membership;
+import io.regionfs.metadata.client.MetadataClient;
+import io.regionfs.metadata.client.RecallHandler;
+import io.regionfs.net.verbs.FabricListener;
 import io.regionfs.proto.Resumption;
-import io.regionfs.verbs.FabricListener;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 

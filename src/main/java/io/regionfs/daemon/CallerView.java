@@ -1,15 +1,15 @@
 package io.regionfs.daemon;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.meta.Metadata;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
-import io.regionfs.posix.NativeText;
-import io.regionfs.posix.mounts.MountView;
-import io.regionfs.posix.mounts.MountView.Window;
-import io.regionfs.posix.processes.Inspections;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
+import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.mounts.MountView;
+import io.regionfs.base.posix.mounts.MountView.Window;
+import io.regionfs.base.posix.processes.Inspections;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.metadata.Metadata;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -1,10 +1,10 @@
 package io.regionfs.daemon;
 
-import io.regionfs.delegation.OwnRegions;
-import io.regionfs.model.InodeId;
-import io.regionfs.store.LentMemory;
-import io.regionfs.store.LentRegion;
-import io.regionfs.store.Role;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.memory.store.LentMemory;
+import io.regionfs.memory.store.LentRegion;
+import io.regionfs.memory.store.Role;
+import io.regionfs.metadata.delegation.OwnRegions;
 import java.util.OptionalLong;
 
 /** The memory that this host lends, for its delegated directories. */

@@ -1,15 +1,15 @@
 package io.regionfs.daemon;
 
-import io.regionfs.meta.ClusterNode;
-import io.regionfs.meta.client.Membership;
-import io.regionfs.meta.client.MetadataClient;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Layout;
-import io.regionfs.model.NodeId;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Layout;
+import io.regionfs.base.model.NodeId;
+import io.regionfs.memory.replication.FileHomes;
+import io.regionfs.metadata.ClusterNode;
+import io.regionfs.metadata.client.Membership;
+import io.regionfs.metadata.client.MetadataClient;
 import io.regionfs.proto.FileGroups;
 import io.regionfs.proto.RoomNeed;
-import io.regionfs.replication.FileHomes;
 import java.util.List;
 
 /**

@@ -1,13 +1,13 @@
 package io.regionfs.daemon;
 
-import io.regionfs.delegation.JournalReplay;
-import io.regionfs.meta.client.MetadataClient;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.NodeId;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.NodeId;
+import io.regionfs.memory.replication.HeldJournals;
+import io.regionfs.memory.store.BackupReplicas;
+import io.regionfs.memory.store.LentMemory;
+import io.regionfs.metadata.client.MetadataClient;
+import io.regionfs.metadata.delegation.JournalReplay;
 import io.regionfs.proto.Delegated;
-import io.regionfs.replication.HeldJournals;
-import io.regionfs.store.BackupReplicas;
-import io.regionfs.store.LentMemory;
 import java.util.List;
 import java.util.OptionalLong;
 

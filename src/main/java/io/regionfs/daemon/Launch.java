@@ -1,7 +1,7 @@
 package io.regionfs.daemon;
 
-import io.regionfs.admin.Deployment;
-import io.regionfs.admin.ManualDeployment;
+import io.regionfs.daemon.admin.Deployment;
+import io.regionfs.daemon.admin.ManualDeployment;
 import java.util.ArrayList;
 import java.util.List;
 

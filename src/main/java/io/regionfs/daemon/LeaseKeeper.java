@@ -1,15 +1,15 @@
 package io.regionfs.daemon;
 
+import io.regionfs.base.threads.DaemonThreads;
+import io.regionfs.base.threads.SystemEnvironment;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.daemon.state.NodeState;
 import io.regionfs.daemon.state.ReplicaNote;
-import io.regionfs.meta.client.MetadataClient;
-import io.regionfs.meta.client.MetadataClientOptions;
-import io.regionfs.meta.client.Replicas;
-import io.regionfs.meta.client.RestartNotices;
-import io.regionfs.rpc.RpcTransport;
-import io.regionfs.threads.DaemonThreads;
-import io.regionfs.threads.SystemEnvironment;
+import io.regionfs.metadata.client.MetadataClient;
+import io.regionfs.metadata.client.MetadataClientOptions;
+import io.regionfs.metadata.client.Replicas;
+import io.regionfs.metadata.client.RestartNotices;
+import io.regionfs.net.rpc.RpcTransport;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;

@@ -1,8 +1,8 @@
 package io.regionfs.daemon;
 
-import io.regionfs.dataserver.MappedFiles;
+import io.regionfs.base.model.InodeId;
 import io.regionfs.fs.RegionFileSystem;
-import io.regionfs.model.InodeId;
+import io.regionfs.memory.server.MappedFiles;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 

@@ -1,12 +1,12 @@
 package io.regionfs.daemon;
 
-import io.regionfs.meta.EvictionCalls;
-import io.regionfs.model.FsException;
-import io.regionfs.model.NodeId;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.NodeId;
+import io.regionfs.base.threads.DeferredTask;
+import io.regionfs.base.threads.Environment;
+import io.regionfs.memory.store.LentMemory;
+import io.regionfs.metadata.EvictionCalls;
 import io.regionfs.proto.RoomNeed;
-import io.regionfs.store.LentMemory;
-import io.regionfs.threads.DeferredTask;
-import io.regionfs.threads.Environment;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;

@@ -1,16 +1,16 @@
 package io.regionfs.daemon;
 
-import io.regionfs.admin.CacheMessages;
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.ControlServer.Handler;
-import io.regionfs.admin.FileMessages;
-import io.regionfs.admin.NodeIdentity;
-import io.regionfs.admin.Persisted;
-import io.regionfs.admin.QuotaMessages;
-import io.regionfs.meta.QuotaReport;
-import io.regionfs.model.InodeId;
-import io.regionfs.posix.NativeText;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.posix.NativeText;
+import io.regionfs.daemon.admin.CacheMessages;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.admin.ControlServer.Handler;
+import io.regionfs.daemon.admin.FileMessages;
+import io.regionfs.daemon.admin.NodeIdentity;
+import io.regionfs.daemon.admin.Persisted;
+import io.regionfs.daemon.admin.QuotaMessages;
+import io.regionfs.metadata.QuotaReport;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;

@@ -1,17 +1,17 @@
 package io.regionfs.daemon;
 
-import io.regionfs.auth.ClusterSecret;
-import io.regionfs.cache.OriginFiles;
-import io.regionfs.cache.copies.CachedCopies;
+import io.regionfs.caching.OriginFiles;
+import io.regionfs.caching.copies.CachedCopies;
 import io.regionfs.client.Session;
 import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.RunningMounts;
-import io.regionfs.data.homes.RemoteTraffic;
-import io.regionfs.dataserver.HomeHandler;
 import io.regionfs.fs.RegionFileSystem;
-import io.regionfs.fuse.FuseMount;
-import io.regionfs.replication.Replicator;
-import io.regionfs.store.LentMemory;
+import io.regionfs.fs.fuse.FuseMount;
+import io.regionfs.memory.homes.RemoteTraffic;
+import io.regionfs.memory.replication.Replicator;
+import io.regionfs.memory.server.HomeHandler;
+import io.regionfs.memory.store.LentMemory;
+import io.regionfs.net.auth.ClusterSecret;
 
 /** The parts of a running node that its status, metrics and commands look at. */
 record NodeParts(

@@ -1,7 +1,7 @@
 package io.regionfs.daemon;
 
-import io.regionfs.auth.ClusterSecret;
 import io.regionfs.daemon.options.SecretChoice;
+import io.regionfs.net.auth.ClusterSecret;
 import java.net.InetAddress;
 
 /**

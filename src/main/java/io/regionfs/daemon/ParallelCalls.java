@@ -1,8 +1,8 @@
 package io.regionfs.daemon;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.threads.Environment;
-import io.regionfs.threads.Workers;
+import io.regionfs.base.threads.Environment;
+import io.regionfs.base.threads.Workers;
+import io.regionfs.daemon.admin.CommandException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;

@@ -1,10 +1,13 @@
 package io.regionfs.daemon;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.QuotaMessages;
-import io.regionfs.meta.ClusterNode;
-import io.regionfs.meta.QuotaReport;
-import io.regionfs.meta.client.MetadataClient;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.QuotaMessages;
+import io.regionfs.metadata.ClusterNode;
+import io.regionfs.metadata.QuotaReport;
+import io.regionfs.metadata.client.MetadataClient;
+import io.regionfs.net.rpc.RpcClient;
+import io.regionfs.net.rpc.RpcException;
+import io.regionfs.net.rpc.RpcTransport;
 import io.regionfs.proto.AllowancesChecked;
 import io.regionfs.proto.CheckAllowances;
 import io.regionfs.proto.HomeCall;
@@ -12,9 +15,6 @@ import io.regionfs.proto.QuotaDifference;
 import io.regionfs.proto.QuotasChecked;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
-import io.regionfs.rpc.RpcClient;
-import io.regionfs.rpc.RpcException;
-import io.regionfs.rpc.RpcTransport;
 import java.time.Duration;
 import java.util.List;
 

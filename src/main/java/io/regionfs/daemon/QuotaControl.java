@@ -1,14 +1,14 @@
 package io.regionfs.daemon;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.QuotaMessages;
-import io.regionfs.meta.QuotaLimits;
-import io.regionfs.meta.QuotaReport;
-import io.regionfs.meta.client.MetadataClient;
-import io.regionfs.model.InodeId;
-import io.regionfs.rpc.RpcTransport;
-import io.regionfs.threads.Environment;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.threads.Environment;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.admin.QuotaMessages;
+import io.regionfs.metadata.QuotaLimits;
+import io.regionfs.metadata.QuotaReport;
+import io.regionfs.metadata.client.MetadataClient;
+import io.regionfs.net.rpc.RpcTransport;
 import java.time.Duration;
 import java.util.List;
 

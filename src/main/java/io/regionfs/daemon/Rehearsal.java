@@ -1,5 +1,8 @@
 package io.regionfs.daemon;
 
+import io.regionfs.base.model.Caller;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.posix.LibC;
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.options.HugePageUse;
 import io.regionfs.daemon.options.MountFlags;
@@ -10,9 +13,6 @@ import io.regionfs.daemon.state.Discarding;
 import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.RegionFileSystem;
-import io.regionfs.model.Caller;
-import io.regionfs.model.InodeId;
-import io.regionfs.posix.LibC;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -40,7 +40,8 @@ final class Rehearsal {
   /** What a node without a mount does not use. */
   private static final Pattern MOUNT_CLASSES =
       Pattern.compile(
-          "io/regionfs/(fuse|restart|daemon|delegation|rpc|verbs/soft|auth)/.*\\.class");
+          "io/regionfs/(fs/fuse|base/restart|daemon(?!/(admin|monitor|doctor)/)|metadata/delegation"
+              + "|net/(rpc|verbs/soft|auth))/.*\\.class");
 
   private Rehearsal() {}
 

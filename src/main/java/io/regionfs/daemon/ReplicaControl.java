@@ -1,12 +1,12 @@
 package io.regionfs.daemon;
 
-import io.regionfs.admin.ReplicaMessages;
-import io.regionfs.data.HostSurvey;
-import io.regionfs.data.homes.RemoteOptions;
-import io.regionfs.data.remote.RemoteRegions;
-import io.regionfs.meta.ClusterNode;
-import io.regionfs.meta.client.MetadataClient;
-import io.regionfs.model.FsException;
+import io.regionfs.base.model.FsException;
+import io.regionfs.daemon.admin.ReplicaMessages;
+import io.regionfs.memory.HostSurvey;
+import io.regionfs.memory.homes.RemoteOptions;
+import io.regionfs.memory.remote.RemoteRegions;
+import io.regionfs.metadata.ClusterNode;
+import io.regionfs.metadata.client.MetadataClient;
 import io.regionfs.proto.CacheCall;
 import io.regionfs.proto.InodeList;
 import io.regionfs.proto.Prefetch;

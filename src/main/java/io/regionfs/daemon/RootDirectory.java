@@ -1,18 +1,18 @@
 package io.regionfs.daemon;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.base.model.AttributeChange;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Credentials;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
+import io.regionfs.base.model.PermissionRules;
+import io.regionfs.base.model.ProtectedInode;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.options.MountFlags;
 import io.regionfs.daemon.options.RootAttributes;
 import io.regionfs.daemon.options.Squash;
 import io.regionfs.fs.FileSystem;
-import io.regionfs.model.AttributeChange;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Credentials;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
-import io.regionfs.model.PermissionRules;
-import io.regionfs.model.ProtectedInode;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 

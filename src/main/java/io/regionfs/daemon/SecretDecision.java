@@ -1,9 +1,8 @@
 package io.regionfs.daemon;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.Program;
-import io.regionfs.auth.DefaultSecret;
 import io.regionfs.client.Addresses;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.Program;
 import io.regionfs.daemon.meta.EmbeddedMetadata;
 import io.regionfs.daemon.meta.MetaOptions;
 import io.regionfs.daemon.options.NodeOptions;
@@ -11,6 +10,7 @@ import io.regionfs.daemon.options.SecretChoice;
 import io.regionfs.daemon.state.NodeState;
 import io.regionfs.daemon.state.ReplicaIdentity;
 import io.regionfs.daemon.state.SecretNote;
+import io.regionfs.net.auth.DefaultSecret;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;

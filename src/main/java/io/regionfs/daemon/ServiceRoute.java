@@ -1,13 +1,13 @@
 package io.regionfs.daemon;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.auth.ClusterSecret;
 import io.regionfs.client.RpcTransports;
 import io.regionfs.client.ServiceProbe;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.daemon.state.ReplicaNote;
-import io.regionfs.rpc.RpcTransport;
-import io.regionfs.verbs.disni.FabricSelection;
+import io.regionfs.net.auth.ClusterSecret;
+import io.regionfs.net.rpc.RpcTransport;
+import io.regionfs.net.verbs.disni.FabricSelection;
 import java.io.IOException;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;

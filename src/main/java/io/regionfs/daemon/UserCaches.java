@@ -1,11 +1,11 @@
 package io.regionfs.daemon;
 
-import io.regionfs.admin.CacheMessages;
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.ControlServer;
-import io.regionfs.model.Credentials;
-import io.regionfs.model.InodeId;
+import io.regionfs.base.model.Credentials;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.daemon.admin.CacheMessages;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.admin.ControlServer;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 

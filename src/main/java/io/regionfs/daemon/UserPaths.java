@@ -1,14 +1,14 @@
 package io.regionfs.daemon;
 
-import io.regionfs.meta.Metadata;
-import io.regionfs.model.AbsentHolderException;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Credentials;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
-import io.regionfs.model.ProtectedInode;
+import io.regionfs.base.model.AbsentHolderException;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Credentials;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
+import io.regionfs.base.model.ProtectedInode;
+import io.regionfs.metadata.Metadata;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Map;

@@ -1,11 +1,11 @@
 package io.regionfs.daemon;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ReplicaMessages.Files;
-import io.regionfs.admin.ReplicaMessages.Outcome;
-import io.regionfs.admin.ReplicaMessages.Report;
-import io.regionfs.admin.ReplicaMessages.Reports;
-import io.regionfs.admin.ReplicaMessages.Request;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ReplicaMessages.Files;
+import io.regionfs.daemon.admin.ReplicaMessages.Outcome;
+import io.regionfs.daemon.admin.ReplicaMessages.Report;
+import io.regionfs.daemon.admin.ReplicaMessages.Reports;
+import io.regionfs.daemon.admin.ReplicaMessages.Request;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

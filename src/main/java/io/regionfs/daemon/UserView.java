@@ -1,14 +1,14 @@
 package io.regionfs.daemon;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.ControlServer;
-import io.regionfs.admin.FileMessages;
-import io.regionfs.admin.HostMessages;
-import io.regionfs.admin.Platform;
-import io.regionfs.admin.QuotaMessages;
-import io.regionfs.monitor.ActivityReport;
-import io.regionfs.posix.NativeText;
+import io.regionfs.base.posix.NativeText;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.admin.ControlServer;
+import io.regionfs.daemon.admin.FileMessages;
+import io.regionfs.daemon.admin.HostMessages;
+import io.regionfs.daemon.admin.Platform;
+import io.regionfs.daemon.admin.QuotaMessages;
+import io.regionfs.daemon.monitor.ActivityReport;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.BiPredicate;

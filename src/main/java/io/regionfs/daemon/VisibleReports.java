@@ -1,13 +1,13 @@
 package io.regionfs.daemon;
 
-import io.regionfs.admin.ActivityReply;
-import io.regionfs.admin.CacheUse;
-import io.regionfs.admin.Locks;
-import io.regionfs.admin.NodeStatus;
-import io.regionfs.admin.NodeStatus.Trouble;
-import io.regionfs.admin.Remedy;
-import io.regionfs.model.FsException;
-import io.regionfs.posix.NativeText;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.posix.NativeText;
+import io.regionfs.daemon.admin.ActivityReply;
+import io.regionfs.daemon.admin.CacheUse;
+import io.regionfs.daemon.admin.Locks;
+import io.regionfs.daemon.admin.NodeStatus;
+import io.regionfs.daemon.admin.NodeStatus.Trouble;
+import io.regionfs.daemon.admin.Remedy;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Predicate;

@@ -1,15 +1,15 @@
 package io.regionfs.fs;
 
-import io.regionfs.data.Regions;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.NodeId;
+import io.regionfs.base.threads.Environment;
+import io.regionfs.base.threads.Workers;
 import io.regionfs.fs.inodes.OpenInodes;
-import io.regionfs.meta.Metadata;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.NodeId;
-import io.regionfs.threads.Environment;
-import io.regionfs.threads.Workers;
+import io.regionfs.memory.Regions;
+import io.regionfs.metadata.Metadata;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

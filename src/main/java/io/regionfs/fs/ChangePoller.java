@@ -1,17 +1,17 @@
 package io.regionfs.fs;
 
-import io.regionfs.data.Region;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.threads.Environment;
+import io.regionfs.base.threads.Workers;
 import io.regionfs.fs.inodes.OpenInodes;
 import io.regionfs.fs.options.Coherence;
 import io.regionfs.fs.pages.InodePages;
 import io.regionfs.fs.pages.PageUpdate;
 import io.regionfs.fs.pages.PageUpdate.Unlogged;
 import io.regionfs.fs.pages.PageUpdate.When;
-import io.regionfs.meta.Metadata;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.threads.Environment;
-import io.regionfs.threads.Workers;
+import io.regionfs.memory.Region;
+import io.regionfs.metadata.Metadata;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;

@@ -1,17 +1,17 @@
 package io.regionfs.fs;
 
-import io.regionfs.data.AttemptGuard;
-import io.regionfs.data.Regions;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.LockRanges;
+import io.regionfs.base.restart.LockRecords;
+import io.regionfs.base.threads.Environment;
 import io.regionfs.fs.HeldLocks.Holder;
 import io.regionfs.fs.inodes.OpenInode;
-import io.regionfs.meta.Lock;
-import io.regionfs.meta.Metadata;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.LockRanges;
-import io.regionfs.restart.LockRecords;
-import io.regionfs.threads.Environment;
+import io.regionfs.memory.AttemptGuard;
+import io.regionfs.memory.Regions;
+import io.regionfs.metadata.Lock;
+import io.regionfs.metadata.Metadata;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashSet;

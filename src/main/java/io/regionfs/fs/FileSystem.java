@@ -1,22 +1,22 @@
 package io.regionfs.fs;
 
-import io.regionfs.data.TransferBuffer;
+import io.regionfs.base.model.AttributeChange;
+import io.regionfs.base.model.AttributeChange.Kill;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Caller;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FileType;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
 import io.regionfs.fs.pages.PageDropper;
-import io.regionfs.meta.Metadata;
-import io.regionfs.model.AttributeChange;
-import io.regionfs.model.AttributeChange.Kill;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Caller;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FileType;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
+import io.regionfs.memory.TransferBuffer;
+import io.regionfs.metadata.Metadata;
 import java.util.List;
 import java.util.function.Consumer;
 
 /**
  * A filesystem addressed by inode numbers, as in the kernel's requests. The kernel checks
- * permissions. Every failure is an {@link io.regionfs.model.FsException}. Safe for use by many
+ * permissions. Every failure is an {@link io.regionfs.base.model.FsException}. Safe for use by many
  * threads.
  */
 public interface FileSystem {
@@ -66,7 +66,7 @@ public interface FileSystem {
   /**
    * Whether it is certain that the program has these rights.
    *
-   * @param wanted bits of {@link io.regionfs.model.ProtectedInode}
+   * @param wanted bits of {@link io.regionfs.base.model.ProtectedInode}
    */
   default boolean permits(Attributes inode, Caller caller, int wanted) {
     return false;
@@ -233,7 +233,7 @@ public interface FileSystem {
    */
   long leasedNanos(InodeId inode);
 
-  /** See {@link io.regionfs.meta.Metadata#lossEpoch}. */
+  /** See {@link io.regionfs.metadata.Metadata#lossEpoch}. */
   default long lossEpoch() {
     return 0;
   }

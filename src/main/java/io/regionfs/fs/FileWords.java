@@ -1,15 +1,15 @@
 package io.regionfs.fs;
 
-import io.regionfs.data.Region;
-import io.regionfs.data.WordCall;
-import io.regionfs.data.words.WordWaits;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
 import io.regionfs.fs.inodes.FileLosses;
 import io.regionfs.fs.inodes.OpenInode;
 import io.regionfs.fs.pages.InodePages;
-import io.regionfs.meta.Metadata;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
+import io.regionfs.memory.Region;
+import io.regionfs.memory.WordCall;
+import io.regionfs.memory.words.WordWaits;
+import io.regionfs.metadata.Metadata;
 import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;

@@ -1,8 +1,8 @@
 package io.regionfs.fs;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.LockRanges;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.LockRanges;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;

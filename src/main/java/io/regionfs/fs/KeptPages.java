@@ -1,8 +1,8 @@
 package io.regionfs.fs;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import io.regionfs.model.ExtentSet;
-import io.regionfs.model.InodeId;
+import io.regionfs.base.model.ExtentSet;
+import io.regionfs.base.model.InodeId;
 
 /**
  * What the filesystem knows of the kernel's pages of open files, and how it brings them up to date.

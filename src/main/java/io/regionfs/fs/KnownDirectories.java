@@ -1,14 +1,14 @@
 package io.regionfs.fs;
 
-import io.regionfs.model.AttributeChange;
-import io.regionfs.model.AttributeChange.TimeChange;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FileType;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.RegionStat;
-import io.regionfs.threads.Environment;
+import io.regionfs.base.model.AttributeChange;
+import io.regionfs.base.model.AttributeChange.TimeChange;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FileType;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.RegionStat;
+import io.regionfs.base.threads.Environment;
 import java.time.Instant;
 import java.util.Iterator;
 import java.util.concurrent.ConcurrentHashMap;

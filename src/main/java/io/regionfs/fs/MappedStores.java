@@ -1,11 +1,11 @@
 package io.regionfs.fs;
 
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.threads.Environment;
+import io.regionfs.base.threads.Workers;
 import io.regionfs.fs.inodes.OpenInodes;
 import io.regionfs.fs.pages.InodePages;
 import io.regionfs.fs.pages.TwinEvictor;
-import io.regionfs.model.InodeId;
-import io.regionfs.threads.Environment;
-import io.regionfs.threads.Workers;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

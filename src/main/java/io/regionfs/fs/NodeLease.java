@@ -1,6 +1,6 @@
 package io.regionfs.fs;
 
-import io.regionfs.threads.Environment;
+import io.regionfs.base.threads.Environment;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;

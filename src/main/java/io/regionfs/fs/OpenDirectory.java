@@ -1,7 +1,7 @@
 package io.regionfs.fs;
 
-import io.regionfs.model.FileType;
-import io.regionfs.model.InodeId;
+import io.regionfs.base.model.FileType;
+import io.regionfs.base.model.InodeId;
 
 /** A directory being listed. */
 public interface OpenDirectory extends AutoCloseable {

@@ -1,16 +1,16 @@
 package io.regionfs.fs;
 
-import io.regionfs.data.BackingFile;
-import io.regionfs.data.ReadSink;
-import io.regionfs.data.TransferBuffer;
+import io.regionfs.base.model.AttributeChange.Kill;
+import io.regionfs.base.model.Caller;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FallocateMode;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.RegionStat;
+import io.regionfs.base.restart.LockRecords;
 import io.regionfs.fs.pages.FetchedBytes;
-import io.regionfs.model.AttributeChange.Kill;
-import io.regionfs.model.Caller;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FallocateMode;
-import io.regionfs.model.FsException;
-import io.regionfs.model.RegionStat;
-import io.regionfs.restart.LockRecords;
+import io.regionfs.memory.BackingFile;
+import io.regionfs.memory.ReadSink;
+import io.regionfs.memory.TransferBuffer;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * it.
  */
 public interface OpenFile extends AutoCloseable {
-  /** See {@link io.regionfs.data.Region#read}. EBADF if not open for reading. */
+  /** See {@link io.regionfs.memory.Region#read}. EBADF if not open for reading. */
   void read(long offset, int length, TransferBuffer staging, ReadSink sink);
 
   /**

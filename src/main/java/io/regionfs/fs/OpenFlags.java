@@ -1,8 +1,8 @@
 package io.regionfs.fs;
 
-import io.regionfs.model.AttributeChange.Kill;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
+import io.regionfs.base.model.AttributeChange.Kill;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
 
 /**
  * The flags of open(2) that matter here. O_APPEND does not: the kernel says with each write whether

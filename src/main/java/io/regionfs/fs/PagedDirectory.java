@@ -1,16 +1,16 @@
 package io.regionfs.fs;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.meta.LastReportedException;
-import io.regionfs.meta.Messages;
-import io.regionfs.meta.Metadata;
-import io.regionfs.meta.Metadata.DirectoryPage;
-import io.regionfs.meta.Metadata.Entry;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FileType;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FileType;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.metadata.LastReportedException;
+import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.Metadata;
+import io.regionfs.metadata.Metadata.DirectoryPage;
+import io.regionfs.metadata.Metadata.Entry;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

@@ -1,12 +1,12 @@
 package io.regionfs.fs;
 
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
-import io.regionfs.model.PermissionRules;
-import io.regionfs.model.ProtectedInode;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
+import io.regionfs.base.model.PermissionRules;
+import io.regionfs.base.model.ProtectedInode;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 

@@ -1,7 +1,7 @@
 package io.regionfs.fs;
 
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
 
 /** A directory that was removed before it was opened. getdents(2) fails with ENOENT. */
 final class RemovedDirectory implements OpenDirectory {

@@ -1,8 +1,8 @@
 package io.regionfs.fs;
 
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.threads.Environment;
 import io.regionfs.fs.pages.InodePages;
-import io.regionfs.model.FsException;
-import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;

@@ -3,7 +3,8 @@
  * {@code inodes} has what the opens of one file share, {@code xattrs} the extended attributes, and
  * {@code pages} the kernel's pages.
  *
- * <p>Invariant: the only failure that leaves this package is {@link io.regionfs.model.FsException}.
+ * <p>Invariant: the only failure that leaves this package is {@link
+ * io.regionfs.base.model.FsException}.
  */
 @NullMarked
 package io.regionfs.fs;

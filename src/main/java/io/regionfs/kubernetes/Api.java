@@ -1,7 +1,7 @@
 package io.regionfs.kubernetes;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.Json;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.Json;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;

@@ -1,8 +1,8 @@
 package io.regionfs.kubernetes;
 
-import io.regionfs.admin.Deployment;
-import io.regionfs.admin.Remedy;
-import io.regionfs.posix.ShellWords;
+import io.regionfs.base.posix.ShellWords;
+import io.regionfs.daemon.admin.Deployment;
+import io.regionfs.daemon.admin.Remedy;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;

@@ -1,9 +1,9 @@
 package io.regionfs.kubernetes;
 
-import io.regionfs.csi.HostMount;
-import io.regionfs.csi.InlineVolumes;
 import io.regionfs.daemon.Supervisor;
 import io.regionfs.daemon.state.Directories;
+import io.regionfs.kubernetes.csi.HostMount;
+import io.regionfs.kubernetes.csi.InlineVolumes;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package io.regionfs.kubernetes;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.base.threads.DaemonThreads;
+import io.regionfs.daemon.admin.CommandException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;

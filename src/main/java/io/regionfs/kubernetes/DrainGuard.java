@@ -1,13 +1,13 @@
 package io.regionfs.kubernetes;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.HostDrain;
-import io.regionfs.admin.MoveOutcome;
-import io.regionfs.csi.HostMount;
-import io.regionfs.model.Counts;
-import io.regionfs.model.FileHealth;
-import io.regionfs.model.InodeId;
-import io.regionfs.posix.TerminalText;
+import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.FileHealth;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.posix.TerminalText;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.HostDrain;
+import io.regionfs.daemon.admin.MoveOutcome;
+import io.regionfs.kubernetes.csi.HostMount;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.Writer;

@@ -1,6 +1,6 @@
 package io.regionfs.kubernetes;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.daemon.admin.CommandException;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.util.Base64;

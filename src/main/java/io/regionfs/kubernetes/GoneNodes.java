@@ -1,10 +1,10 @@
 package io.regionfs.kubernetes;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.HostMessages;
-import io.regionfs.csi.HostMount;
-import io.regionfs.csi.InlineVolumes;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.admin.HostMessages;
+import io.regionfs.kubernetes.csi.HostMount;
+import io.regionfs.kubernetes.csi.InlineVolumes;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;

@@ -1,7 +1,7 @@
 package io.regionfs.kubernetes;
 
+import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.daemon.Supervisor.Departure;
-import io.regionfs.posix.mounts.MountTable;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

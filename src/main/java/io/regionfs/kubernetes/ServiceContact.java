@@ -1,7 +1,7 @@
 package io.regionfs.kubernetes;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.csi.HostMount;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.kubernetes.csi.HostMount;
 import java.time.Duration;
 
 /** Finds out whether this host's mount reaches the metadata service. One thread takes the steps. */

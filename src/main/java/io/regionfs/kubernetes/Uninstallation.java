@@ -1,7 +1,7 @@
 package io.regionfs.kubernetes;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.csi.CsiDriver;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.kubernetes.csi.CsiDriver;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

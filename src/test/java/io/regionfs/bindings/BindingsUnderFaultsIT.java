@@ -3,8 +3,8 @@ package io.regionfs.bindings;
 import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.regionfs.posix.HostFeature;
-import io.regionfs.posix.HostFeatures;
+import io.regionfs.base.posix.HostFeature;
+import io.regionfs.base.posix.HostFeatures;
 import io.regionfs.testing.cluster.ClusterFixture;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -1,6 +1,6 @@
 package io.regionfs.chaos;
 
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.base.threads.DaemonThreads;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.regionfs.admin.Json;
+import io.regionfs.base.posix.LibC;
 import io.regionfs.cli.process.BackgroundProcess;
 import io.regionfs.client.Addresses;
+import io.regionfs.daemon.admin.Json;
 import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.RunningMounts;
-import io.regionfs.posix.LibC;
 import io.regionfs.testing.Seeds;
 import io.regionfs.testing.cluster.ClusterFixture;
 import io.regionfs.testing.cluster.FabricUnderTest;

@@ -3,8 +3,8 @@ package io.regionfs.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.regionfs.bucket.S3Server;
-import io.regionfs.posix.ShellWords;
+import io.regionfs.base.posix.ShellWords;
+import io.regionfs.net.s3.S3Server;
 import io.regionfs.testing.cluster.FabricUnderTest;
 import io.regionfs.testing.cluster.Shell;
 import io.regionfs.testing.cluster.SshHosts;

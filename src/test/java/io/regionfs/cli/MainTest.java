@@ -2,9 +2,9 @@ package io.regionfs.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.admin.Json;
 import io.regionfs.cli.help.NamedCommand;
 import io.regionfs.cli.mount.Remount;
+import io.regionfs.daemon.admin.Json;
 import io.regionfs.daemon.options.MountFlags;
 import java.io.IOException;
 import java.io.PrintWriter;

@@ -3,9 +3,9 @@ package io.regionfs.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.regionfs.admin.Json;
+import io.regionfs.base.posix.LibC;
+import io.regionfs.daemon.admin.Json;
 import io.regionfs.daemon.state.RunningMounts;
-import io.regionfs.posix.LibC;
 import io.regionfs.testing.cluster.ClusterFixture;
 import io.regionfs.testing.cluster.FabricUnderTest;
 import io.regionfs.testing.cluster.Shell;

@@ -2,7 +2,7 @@ package io.regionfs.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.bucket.MockBucket;
+import io.regionfs.net.s3.MockBucket;
 import io.regionfs.testing.cluster.ClusterFixture;
 import io.regionfs.testing.cluster.Shell;
 import java.nio.file.Files;

@@ -3,12 +3,12 @@ package io.regionfs.client;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.meta.ClusterVersion;
-import io.regionfs.model.Errno;
+import io.regionfs.base.model.Errno;
+import io.regionfs.metadata.ClusterVersion;
+import io.regionfs.net.rpc.RpcServer;
+import io.regionfs.net.rpc.local.LocalTransport;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.ServiceReport;
-import io.regionfs.rpc.RpcServer;
-import io.regionfs.rpc.local.LocalTransport;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -3,11 +3,11 @@ package io.regionfs.daemon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.data.TransferBuffer;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.posix.Memory;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.posix.Memory;
+import io.regionfs.memory.TransferBuffer;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;

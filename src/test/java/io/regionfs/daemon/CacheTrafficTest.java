@@ -5,12 +5,12 @@ import static io.regionfs.daemon.ModelFile.O_RDONLY;
 import static io.regionfs.daemon.ModelFiles.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.cache.copies.CacheStatus;
-import io.regionfs.cache.copies.CachedCopy;
-import io.regionfs.data.TransferBuffer;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.posix.Memory;
+import io.regionfs.caching.copies.CacheStatus;
+import io.regionfs.caching.copies.CachedCopy;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.InodeId;
-import io.regionfs.posix.Memory;
+import io.regionfs.memory.TransferBuffer;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;

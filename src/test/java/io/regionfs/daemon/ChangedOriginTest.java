@@ -6,10 +6,10 @@ import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
 import io.regionfs.simulation.NodeHost;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -3,7 +3,7 @@ package io.regionfs.daemon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.regionfs.admin.ControlCommand;
+import io.regionfs.daemon.admin.ControlCommand;
 import io.regionfs.testing.cluster.Shell;
 import io.regionfs.testing.cluster.SshHosts;
 import java.lang.reflect.Field;

@@ -5,9 +5,9 @@ import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
 import io.regionfs.fs.FileSystem;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
 import java.time.Duration;

@@ -7,13 +7,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import io.regionfs.admin.QuotaMessages;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
 import io.regionfs.daemon.ModelFile.Place;
+import io.regionfs.daemon.admin.QuotaMessages;
 import io.regionfs.fs.FileSystem;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
 import java.util.ArrayList;

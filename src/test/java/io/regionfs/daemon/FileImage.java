@@ -1,6 +1,6 @@
 package io.regionfs.daemon;
 
-import io.regionfs.model.FallocateMode;
+import io.regionfs.base.model.FallocateMode;
 import java.util.Arrays;
 import java.util.BitSet;
 

@@ -8,12 +8,12 @@ import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.admin.CacheMessages;
+import io.regionfs.base.model.Caller;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.Name;
+import io.regionfs.base.model.NewNamesPage;
+import io.regionfs.daemon.admin.CacheMessages;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.Caller;
-import io.regionfs.model.Errno;
-import io.regionfs.model.Name;
-import io.regionfs.model.NewNamesPage;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;

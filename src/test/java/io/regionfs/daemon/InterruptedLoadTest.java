@@ -3,13 +3,13 @@ package io.regionfs.daemon;
 import static io.regionfs.daemon.ModelFiles.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.cache.copies.CachedCopy;
-import io.regionfs.data.TransferBuffer;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.threads.Workers;
+import io.regionfs.caching.copies.CachedCopy;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
+import io.regionfs.memory.TransferBuffer;
 import io.regionfs.simulation.SimulatedBucket;
-import io.regionfs.threads.Workers;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

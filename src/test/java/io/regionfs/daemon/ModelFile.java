@@ -2,16 +2,16 @@ package io.regionfs.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.data.ReadSink;
-import io.regionfs.data.TransferBuffer;
+import io.regionfs.base.model.AttributeChange;
+import io.regionfs.base.model.Caller;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
+import io.regionfs.base.posix.Memory;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.AttributeChange;
-import io.regionfs.model.Caller;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
-import io.regionfs.posix.Memory;
+import io.regionfs.memory.ReadSink;
+import io.regionfs.memory.TransferBuffer;
 import io.regionfs.simulation.NodeHost;
 import java.io.ByteArrayOutputStream;
 import java.util.Arrays;

@@ -6,12 +6,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.cache.copies.CachedCopy;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
+import io.regionfs.caching.copies.CachedCopy;
 import io.regionfs.fs.FileSystem;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
 import io.regionfs.simulation.NodeHost;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -5,12 +5,12 @@ import static io.regionfs.fs.FileSystem.OPEN_PAGED;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.admin.ReplicaMessages;
-import io.regionfs.cache.copies.CachedCopy;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.caching.copies.CachedCopy;
+import io.regionfs.daemon.admin.ReplicaMessages;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;

@@ -6,12 +6,12 @@ import static io.regionfs.daemon.ModelFiles.assertFails;
 import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.admin.QuotaMessages;
-import io.regionfs.model.AttributeChange;
-import io.regionfs.model.AttributeChange.Kill;
-import io.regionfs.model.Errno;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
+import io.regionfs.base.model.AttributeChange;
+import io.regionfs.base.model.AttributeChange.Kill;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
+import io.regionfs.daemon.admin.QuotaMessages;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;

@@ -4,13 +4,13 @@ import static io.regionfs.fs.FileSystem.OPEN_PAGED;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.cache.copies.CachedCopies;
-import io.regionfs.data.TransferBuffer;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.caching.copies.CachedCopies;
 import io.regionfs.fs.OpenDirectory;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
+import io.regionfs.memory.TransferBuffer;
 import io.regionfs.simulation.Network;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;

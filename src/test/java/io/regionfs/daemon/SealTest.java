@@ -12,9 +12,9 @@ import static io.regionfs.daemon.ModelFiles.set;
 import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.model.Errno;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;

@@ -8,12 +8,12 @@ import static io.regionfs.daemon.ModelFiles.hasWhole;
 import static io.regionfs.daemon.ModelFiles.set;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.admin.QuotaMessages;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Layout;
-import io.regionfs.model.ReplicaSet;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Layout;
+import io.regionfs.base.model.ReplicaSet;
+import io.regionfs.daemon.admin.QuotaMessages;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
 import io.regionfs.testing.Rounds;

@@ -3,11 +3,11 @@ package io.regionfs.daemon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.auth.DefaultSecret;
 import io.regionfs.cli.meta.MetaCommand;
 import io.regionfs.daemon.options.SecretChoice;
 import io.regionfs.daemon.state.ReplicaIdentity;
 import io.regionfs.daemon.state.SecretNote;
+import io.regionfs.net.auth.DefaultSecret;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;

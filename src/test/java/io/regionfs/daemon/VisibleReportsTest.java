@@ -2,8 +2,8 @@ package io.regionfs.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.admin.NodeStatus.Trouble;
-import io.regionfs.admin.Remedy;
+import io.regionfs.daemon.admin.NodeStatus.Trouble;
+import io.regionfs.daemon.admin.Remedy;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

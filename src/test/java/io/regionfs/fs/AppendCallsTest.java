@@ -2,10 +2,10 @@ package io.regionfs.fs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.model.InodeId;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.net.verbs.Atomics;
 import io.regionfs.simulation.Network;
 import io.regionfs.simulation.SimulatedCluster;
-import io.regionfs.verbs.Atomics;
 import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.params.ParameterizedTest;

@@ -1,15 +1,15 @@
 package io.regionfs.fs;
 
-import io.regionfs.data.TransferBuffer;
-import io.regionfs.model.AttributeChange;
-import io.regionfs.model.AttributeChange.TimeChange;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Caller;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
-import io.regionfs.posix.Memory;
+import io.regionfs.base.model.AttributeChange;
+import io.regionfs.base.model.AttributeChange.TimeChange;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Caller;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
+import io.regionfs.base.posix.Memory;
+import io.regionfs.memory.TransferBuffer;
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;

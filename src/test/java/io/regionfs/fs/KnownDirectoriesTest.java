@@ -2,16 +2,16 @@ package io.regionfs.fs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FileType;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Layout;
-import io.regionfs.model.NodeId;
-import io.regionfs.model.RegionStat;
-import io.regionfs.model.Seal;
-import io.regionfs.threads.SystemEnvironment;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FileType;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Layout;
+import io.regionfs.base.model.NodeId;
+import io.regionfs.base.model.RegionStat;
+import io.regionfs.base.model.Seal;
+import io.regionfs.base.threads.SystemEnvironment;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;
 

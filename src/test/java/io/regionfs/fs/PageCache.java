@@ -1,10 +1,10 @@
 package io.regionfs.fs;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.data.TransferBuffer;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.posix.Memory;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.posix.Memory;
+import io.regionfs.memory.TransferBuffer;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;

@@ -2,12 +2,12 @@ package io.regionfs.fs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.meta.Metadata;
-import io.regionfs.meta.Metadata.DirectoryPage;
-import io.regionfs.meta.Metadata.Entry;
-import io.regionfs.model.FileType;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
+import io.regionfs.base.model.FileType;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
+import io.regionfs.metadata.Metadata;
+import io.regionfs.metadata.Metadata.DirectoryPage;
+import io.regionfs.metadata.Metadata.Entry;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;

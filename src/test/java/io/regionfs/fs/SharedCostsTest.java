@@ -1,15 +1,15 @@
 package io.regionfs.fs;
 
+import static io.regionfs.base.model.InodeId.ROOT;
 import static io.regionfs.fs.Files.CALLER;
 import static io.regionfs.fs.Files.O_RDONLY;
 import static io.regionfs.fs.Files.O_RDWR;
-import static io.regionfs.model.InodeId.ROOT;
 import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.model.Errno;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
 import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;
 import java.time.Duration;

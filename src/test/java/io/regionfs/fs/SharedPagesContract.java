@@ -4,9 +4,9 @@ import static io.regionfs.fs.Files.O_RDONLY;
 import static io.regionfs.fs.Files.O_RDWR;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.model.AttributeChange;
-import io.regionfs.model.FallocateMode;
-import io.regionfs.model.InodeId;
+import io.regionfs.base.model.AttributeChange;
+import io.regionfs.base.model.FallocateMode;
+import io.regionfs.base.model.InodeId;
 import io.regionfs.testing.Seeds;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;

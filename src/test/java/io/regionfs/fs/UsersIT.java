@@ -3,7 +3,7 @@ package io.regionfs.fs;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.regionfs.posix.LibC;
+import io.regionfs.base.posix.LibC;
 import io.regionfs.testing.cluster.ClusterFixture;
 import io.regionfs.testing.cluster.Shell;
 import java.io.IOException;

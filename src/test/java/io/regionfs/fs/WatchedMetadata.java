@@ -1,9 +1,9 @@
 package io.regionfs.fs;
 
-import io.regionfs.meta.Metadata;
-import io.regionfs.meta.NewInode;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.InodeId;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.metadata.Metadata;
+import io.regionfs.metadata.NewInode;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;

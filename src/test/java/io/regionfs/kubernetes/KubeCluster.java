@@ -2,8 +2,8 @@ package io.regionfs.kubernetes;
 
 import static io.regionfs.testing.Polling.awaitPassed;
 
-import io.regionfs.admin.Json;
-import io.regionfs.posix.ShellWords;
+import io.regionfs.base.posix.ShellWords;
+import io.regionfs.daemon.admin.Json;
 import io.regionfs.testing.cluster.Shell;
 import java.io.IOException;
 import java.nio.file.Files;

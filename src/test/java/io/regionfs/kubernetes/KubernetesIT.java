@@ -6,11 +6,11 @@ import static io.regionfs.testing.Polling.await;
 import static io.regionfs.testing.Polling.awaitPassed;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.admin.Json;
+import io.regionfs.base.model.Release;
+import io.regionfs.base.posix.ShellWords;
+import io.regionfs.daemon.admin.Json;
 import io.regionfs.manual.ManualScript;
-import io.regionfs.meta.ClusterVersion;
-import io.regionfs.model.Release;
-import io.regionfs.posix.ShellWords;
+import io.regionfs.metadata.ClusterVersion;
 import io.regionfs.testing.Rounds;
 import io.regionfs.testing.cluster.Printed;
 import java.io.IOException;

@@ -2,16 +2,16 @@ package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Layout;
+import io.regionfs.base.model.NodeId;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Layout;
-import io.regionfs.model.NodeId;
+import io.regionfs.memory.store.AppendLock;
+import io.regionfs.memory.store.LentRegion;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Reply;
-import io.regionfs.store.AppendLock;
-import io.regionfs.store.LentRegion;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;

@@ -1,9 +1,9 @@
 package io.regionfs.simulation;
 
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Objects;

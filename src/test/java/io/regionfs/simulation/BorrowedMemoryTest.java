@@ -4,12 +4,12 @@ import static io.regionfs.simulation.MappedPages.PAGE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.data.Region;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
 import io.regionfs.fs.LockRequest;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
+import io.regionfs.memory.Region;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;

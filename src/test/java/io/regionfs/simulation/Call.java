@@ -1,14 +1,14 @@
 package io.regionfs.simulation;
 
+import io.regionfs.base.model.AttributeChange;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Layout;
+import io.regionfs.base.model.Name;
+import io.regionfs.base.model.NodeId;
+import io.regionfs.base.threads.ClockDrift;
 import io.regionfs.fs.FileSystem.Created;
-import io.regionfs.metaserver.state.StateView;
-import io.regionfs.model.AttributeChange;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Layout;
-import io.regionfs.model.Name;
-import io.regionfs.model.NodeId;
-import io.regionfs.threads.ClockDrift;
+import io.regionfs.metadata.state.StateView;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Collections;
@@ -43,7 +43,9 @@ final class Call {
   /** A write may touch two more pages than its length fills. */
   private static final int EDGE_BYTES = 8192;
 
-  /** What {@link io.regionfs.store.AppendLock} promises: no call overtakes one so much older. */
+  /**
+   * What {@link io.regionfs.memory.store.AppendLock} promises: no call overtakes one so much older.
+   */
   private static final long OVERTAKING_NANOS = Duration.ofSeconds(2).toNanos();
 
   final NodeHost.Node node;

@@ -1,12 +1,12 @@
 package io.regionfs.simulation;
 
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenDirectory;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.metaserver.MetadataOptions;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
+import io.regionfs.metadata.server.MetadataOptions;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.time.Duration;

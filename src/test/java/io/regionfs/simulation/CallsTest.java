@@ -3,12 +3,12 @@ package io.regionfs.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.metaserver.MetadataOptions;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
+import io.regionfs.metadata.server.MetadataOptions;
 import io.regionfs.proto.Reply;
 import java.time.Duration;
 import java.util.Collections;

@@ -1,7 +1,7 @@
 package io.regionfs.simulation;
 
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
 import java.util.stream.Stream;
 
 /** Why a call may fail. If several apply, the first counts. */

@@ -1,15 +1,15 @@
 package io.regionfs.simulation;
 
-import io.regionfs.metaserver.log.LogFullException;
-import io.regionfs.metaserver.log.ReplicatedLog;
-import io.regionfs.metaserver.log.ReplicatedLog.Leadership;
-import io.regionfs.metaserver.log.ReplicatedLog.NotLeading;
-import io.regionfs.metaserver.state.Namespace;
-import io.regionfs.metaserver.state.Replica;
-import io.regionfs.metaserver.state.StateView;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Layout;
-import io.regionfs.model.NodeId;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Layout;
+import io.regionfs.base.model.NodeId;
+import io.regionfs.metadata.server.log.LogFullException;
+import io.regionfs.metadata.server.log.ReplicatedLog;
+import io.regionfs.metadata.server.log.ReplicatedLog.Leadership;
+import io.regionfs.metadata.server.log.ReplicatedLog.NotLeading;
+import io.regionfs.metadata.state.Namespace;
+import io.regionfs.metadata.state.Replica;
+import io.regionfs.metadata.state.StateView;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Query;
 import io.regionfs.proto.Reply;

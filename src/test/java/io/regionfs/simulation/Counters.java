@@ -1,17 +1,17 @@
 package io.regionfs.simulation;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.data.WordCall;
-import io.regionfs.data.WordChange;
-import io.regionfs.data.WordCondition;
-import io.regionfs.data.words.WordWaits;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
+import io.regionfs.base.model.NodeId;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.fs.FileWords;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
-import io.regionfs.model.NodeId;
+import io.regionfs.memory.WordCall;
+import io.regionfs.memory.WordChange;
+import io.regionfs.memory.WordCondition;
+import io.regionfs.memory.words.WordWaits;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;

@@ -1,16 +1,16 @@
 package io.regionfs.simulation;
 
+import io.regionfs.base.model.AttributeChange;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Caller;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
+import io.regionfs.base.model.NodeId;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.metaserver.state.StateView;
-import io.regionfs.model.AttributeChange;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Caller;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
-import io.regionfs.model.NodeId;
+import io.regionfs.metadata.state.StateView;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -2,14 +2,14 @@ package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.metaserver.MetadataOptions;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
-import io.regionfs.rpc.Pings;
-import io.regionfs.verbs.lanes.LaneOptions;
-import io.regionfs.verbs.lanes.LaneTraffic;
-import io.regionfs.verbs.lanes.LanedFabric;
+import io.regionfs.metadata.server.MetadataOptions;
+import io.regionfs.net.rpc.Pings;
+import io.regionfs.net.verbs.lanes.LaneOptions;
+import io.regionfs.net.verbs.lanes.LaneTraffic;
+import io.regionfs.net.verbs.lanes.LanedFabric;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.regionfs.simulation;
 
-import io.regionfs.model.NodeId;
+import io.regionfs.base.model.NodeId;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;

@@ -1,15 +1,15 @@
 package io.regionfs.simulation;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Layout;
+import io.regionfs.base.model.Name;
+import io.regionfs.base.model.NodeId;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Layout;
-import io.regionfs.model.Name;
-import io.regionfs.model.NodeId;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

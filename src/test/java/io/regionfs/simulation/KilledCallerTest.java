@@ -2,13 +2,13 @@ package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.base.model.AttributeChange;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.InodeId;
 import io.regionfs.fs.LockRequest;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.AttributeChange;
-import io.regionfs.model.Errno;
-import io.regionfs.model.InodeId;
+import io.regionfs.net.verbs.Connection;
 import io.regionfs.proto.Request;
-import io.regionfs.verbs.Connection;
 import java.time.Duration;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;

@@ -1,15 +1,15 @@
 package io.regionfs.simulation;
 
-import static io.regionfs.model.InodeId.ROOT;
+import static io.regionfs.base.model.InodeId.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import io.regionfs.base.model.AttributeChange;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
+import io.regionfs.base.threads.Workers;
 import io.regionfs.fs.Files;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.AttributeChange;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
-import io.regionfs.threads.Workers;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;

@@ -1,10 +1,10 @@
 package io.regionfs.simulation;
 
-import io.regionfs.meta.QuotaLimits;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
+import io.regionfs.metadata.QuotaLimits;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongSupplier;

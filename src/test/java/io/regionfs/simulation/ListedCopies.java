@@ -1,9 +1,9 @@
 package io.regionfs.simulation;
 
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Layout;
-import io.regionfs.model.NodeId;
-import io.regionfs.model.ReplicaSet.Role;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Layout;
+import io.regionfs.base.model.NodeId;
+import io.regionfs.base.model.ReplicaSet.Role;
 import java.time.Duration;
 
 /**

@@ -2,10 +2,10 @@ package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.base.model.InodeId;
 import io.regionfs.fs.LockRequest;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.metaserver.MetadataOptions;
-import io.regionfs.model.InodeId;
+import io.regionfs.metadata.server.MetadataOptions;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;

@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
-import io.regionfs.data.Region;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
 import io.regionfs.fs.LockRequest;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
+import io.regionfs.memory.Region;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;

@@ -2,8 +2,8 @@ package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThatCode;
 
-import io.regionfs.meta.client.MetadataClient;
-import io.regionfs.metaserver.MetadataOptions;
+import io.regionfs.metadata.client.MetadataClient;
+import io.regionfs.metadata.server.MetadataOptions;
 import java.io.IOException;
 import java.time.Duration;
 import org.junit.jupiter.params.ParameterizedTest;

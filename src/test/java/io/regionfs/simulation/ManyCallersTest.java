@@ -2,9 +2,9 @@ package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.data.homes.RemoteOptions;
+import io.regionfs.base.model.InodeId;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.InodeId;
+import io.regionfs.memory.homes.RemoteOptions;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;

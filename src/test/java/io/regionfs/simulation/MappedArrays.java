@@ -2,15 +2,15 @@ package io.regionfs.simulation;
 
 import static io.regionfs.simulation.MappedPages.PAGE;
 
+import io.regionfs.base.model.AttributeChange;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.meta.ClusterVersion;
-import io.regionfs.meta.Metadata;
-import io.regionfs.model.AttributeChange;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
+import io.regionfs.metadata.ClusterVersion;
+import io.regionfs.metadata.Metadata;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,13 +1,13 @@
 package io.regionfs.simulation;
 
-import io.regionfs.data.ReadSink;
-import io.regionfs.data.TransferBuffer;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.posix.KernelPage;
+import io.regionfs.base.posix.Memory;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.posix.KernelPage;
-import io.regionfs.posix.Memory;
+import io.regionfs.memory.ReadSink;
+import io.regionfs.memory.TransferBuffer;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.BitSet;

@@ -3,10 +3,10 @@ package io.regionfs.simulation;
 import static io.regionfs.simulation.MappedPages.PAGE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.data.WordCall;
+import io.regionfs.base.model.InodeId;
 import io.regionfs.fs.LockRequest;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.InodeId;
+import io.regionfs.memory.WordCall;
 import java.time.Duration;
 import java.util.BitSet;
 import java.util.Collections;

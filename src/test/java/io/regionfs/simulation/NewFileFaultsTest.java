@@ -3,11 +3,11 @@ package io.regionfs.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
+import io.regionfs.base.model.NodeId;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
-import io.regionfs.model.NodeId;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

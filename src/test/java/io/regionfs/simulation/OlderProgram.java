@@ -1,16 +1,16 @@
 package io.regionfs.simulation;
 
 import io.regionfs.client.Transports;
-import io.regionfs.meta.ClusterVersion;
-import io.regionfs.meta.MetadataProtocol;
-import io.regionfs.metaserver.state.Namespace;
+import io.regionfs.metadata.ClusterVersion;
+import io.regionfs.metadata.MetadataProtocol;
+import io.regionfs.metadata.state.Namespace;
+import io.regionfs.net.rpc.RpcClient;
+import io.regionfs.net.rpc.RpcException;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.OpenSession;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Request;
-import io.regionfs.rpc.RpcClient;
-import io.regionfs.rpc.RpcException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;

@@ -1,8 +1,8 @@
 package io.regionfs.simulation;
 
+import io.regionfs.net.rpc.RpcHandler;
+import io.regionfs.net.rpc.RpcResponder;
 import io.regionfs.proto.HomeCall;
-import io.regionfs.rpc.RpcHandler;
-import io.regionfs.rpc.RpcResponder;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;

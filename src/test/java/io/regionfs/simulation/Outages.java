@@ -1,10 +1,10 @@
 package io.regionfs.simulation;
 
-import io.regionfs.meta.Metadata;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.NodeId;
-import io.regionfs.model.ReplicaSet;
-import io.regionfs.model.ReplicaSet.Role;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.NodeId;
+import io.regionfs.base.model.ReplicaSet;
+import io.regionfs.base.model.ReplicaSet.Role;
+import io.regionfs.metadata.Metadata;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;

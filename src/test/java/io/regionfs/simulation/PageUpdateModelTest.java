@@ -3,12 +3,12 @@ package io.regionfs.simulation;
 import static io.regionfs.simulation.MappedPages.PAGE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.base.model.ExtentSet;
+import io.regionfs.base.model.FallocateMode;
+import io.regionfs.base.model.InodeId;
 import io.regionfs.fs.KeptPages;
 import io.regionfs.fs.LockRequest;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.ExtentSet;
-import io.regionfs.model.FallocateMode;
-import io.regionfs.model.InodeId;
 import io.regionfs.testing.Rounds;
 import io.regionfs.testing.Seeds;
 import java.time.Duration;

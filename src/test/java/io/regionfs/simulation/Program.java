@@ -1,10 +1,10 @@
 package io.regionfs.simulation;
 
-import io.regionfs.data.ReadSink;
-import io.regionfs.data.TransferBuffer;
+import io.regionfs.base.model.Caller;
+import io.regionfs.base.posix.Memory;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.Caller;
-import io.regionfs.posix.Memory;
+import io.regionfs.memory.ReadSink;
+import io.regionfs.memory.TransferBuffer;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 

@@ -2,15 +2,15 @@ package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.admin.FileMessages;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Caller;
+import io.regionfs.base.model.FileType;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Layout;
+import io.regionfs.base.model.Name;
+import io.regionfs.daemon.admin.FileMessages;
 import io.regionfs.fs.OpenDirectory;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Caller;
-import io.regionfs.model.FileType;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Layout;
-import io.regionfs.model.Name;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;

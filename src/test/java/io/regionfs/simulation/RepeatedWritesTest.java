@@ -3,11 +3,11 @@ package io.regionfs.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
-import io.regionfs.data.Region;
+import io.regionfs.base.model.AttributeChange;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.AttributeChange;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
+import io.regionfs.memory.Region;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

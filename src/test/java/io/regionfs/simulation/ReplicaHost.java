@@ -1,11 +1,11 @@
 package io.regionfs.simulation;
 
 import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
-import io.regionfs.metaserver.MetadataOptions;
-import io.regionfs.metaserver.MetadataService;
-import io.regionfs.metaserver.log.ReplicatedLog;
-import io.regionfs.model.Errno;
-import io.regionfs.model.SocketName;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.SocketName;
+import io.regionfs.metadata.server.MetadataOptions;
+import io.regionfs.metadata.server.MetadataService;
+import io.regionfs.metadata.server.log.ReplicatedLog;
 import io.regionfs.proto.Reply;
 import java.time.Duration;
 

@@ -1,9 +1,9 @@
 package io.regionfs.simulation;
 
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Layout;
-import io.regionfs.model.ReplicaSet;
-import io.regionfs.store.LentRegion;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Layout;
+import io.regionfs.base.model.ReplicaSet;
+import io.regionfs.memory.store.LentRegion;
 import java.util.List;
 
 /** Decides from the hosts' real memory, not from their reports, whether a write can get room. */

@@ -2,8 +2,8 @@ package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.base.model.InodeId;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.InodeId;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 

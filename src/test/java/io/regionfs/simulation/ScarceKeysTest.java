@@ -2,12 +2,12 @@ package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
+import io.regionfs.net.verbs.Atomics;
 import io.regionfs.proto.Request;
 import io.regionfs.simulation.SimulatedFabric.Keys;
-import io.regionfs.verbs.Atomics;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;

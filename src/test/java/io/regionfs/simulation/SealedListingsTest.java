@@ -3,11 +3,11 @@ package io.regionfs.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.base.model.AttributeChange;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
 import io.regionfs.fs.Files;
-import io.regionfs.model.AttributeChange;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;

@@ -2,8 +2,8 @@ package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
 import org.junit.jupiter.api.Test;
 
 /** The first node is lost before a renewal has told it that it is not alone any more. */

@@ -1,17 +1,17 @@
 package io.regionfs.simulation;
 
-import static io.regionfs.cache.copies.CachedCopy.PIECE_BYTES;
+import static io.regionfs.caching.copies.CachedCopy.PIECE_BYTES;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.data.ReadSink;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
+import io.regionfs.base.model.NodeId;
+import io.regionfs.base.posix.Memory;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
-import io.regionfs.model.NodeId;
-import io.regionfs.posix.Memory;
+import io.regionfs.memory.ReadSink;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,10 +1,10 @@
 package io.regionfs.simulation;
 
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

@@ -1,8 +1,8 @@
 package io.regionfs.simulation;
 
-import io.regionfs.posix.Memory;
-import io.regionfs.verbs.Batch;
-import io.regionfs.verbs.disni.WorkRequests;
+import io.regionfs.base.posix.Memory;
+import io.regionfs.net.verbs.Batch;
+import io.regionfs.net.verbs.disni.WorkRequests;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

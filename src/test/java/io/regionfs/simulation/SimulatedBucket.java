@@ -1,16 +1,16 @@
 package io.regionfs.simulation;
 
-import io.regionfs.admin.CacheMessages;
-import io.regionfs.bucket.AccessKeys;
-import io.regionfs.bucket.Authorities;
-import io.regionfs.bucket.BucketAddress;
-import io.regionfs.bucket.BucketException;
-import io.regionfs.bucket.BucketException.Kind;
-import io.regionfs.bucket.Endpoint;
-import io.regionfs.bucket.Patience;
-import io.regionfs.bucket.ReadTarget;
-import io.regionfs.bucket.ReadableBucket;
-import io.regionfs.bucket.StoredObject;
+import io.regionfs.daemon.admin.CacheMessages;
+import io.regionfs.net.s3.AccessKeys;
+import io.regionfs.net.s3.Authorities;
+import io.regionfs.net.s3.BucketAddress;
+import io.regionfs.net.s3.BucketException;
+import io.regionfs.net.s3.BucketException.Kind;
+import io.regionfs.net.s3.Endpoint;
+import io.regionfs.net.s3.Patience;
+import io.regionfs.net.s3.ReadTarget;
+import io.regionfs.net.s3.ReadableBucket;
+import io.regionfs.net.s3.StoredObject;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;

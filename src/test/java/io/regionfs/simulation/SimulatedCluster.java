@@ -2,17 +2,17 @@ package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.cache.disk.DiskOptions;
+import io.regionfs.base.model.NodeId;
+import io.regionfs.base.threads.Environment;
+import io.regionfs.caching.disk.DiskOptions;
 import io.regionfs.client.Transports;
 import io.regionfs.daemon.Operator;
 import io.regionfs.daemon.options.MountFlags;
-import io.regionfs.metaserver.MetadataOptions;
-import io.regionfs.model.NodeId;
-import io.regionfs.threads.Environment;
-import io.regionfs.verbs.Atomics;
-import io.regionfs.verbs.Fabric;
-import io.regionfs.verbs.lanes.LaneOptions;
-import io.regionfs.verbs.lanes.LanedFabric;
+import io.regionfs.metadata.server.MetadataOptions;
+import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.Fabric;
+import io.regionfs.net.verbs.lanes.LaneOptions;
+import io.regionfs.net.verbs.lanes.LanedFabric;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;

@@ -1,9 +1,9 @@
 package io.regionfs.simulation;
 
-import io.regionfs.verbs.Batch;
-import io.regionfs.verbs.Connection;
-import io.regionfs.verbs.TransferException;
-import io.regionfs.verbs.TransferException.Reason;
+import io.regionfs.net.verbs.Batch;
+import io.regionfs.net.verbs.Connection;
+import io.regionfs.net.verbs.TransferException;
+import io.regionfs.net.verbs.TransferException.Reason;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,13 +1,13 @@
 package io.regionfs.simulation;
 
-import io.regionfs.cache.disk.Claim;
-import io.regionfs.cache.disk.DiskOptions;
-import io.regionfs.cache.disk.PieceBuffer;
-import io.regionfs.cache.disk.PieceFiles;
-import io.regionfs.cache.disk.PieceKey;
-import io.regionfs.cache.disk.PieceStore;
-import io.regionfs.cache.disk.Shortage;
-import io.regionfs.threads.Environment;
+import io.regionfs.base.threads.Environment;
+import io.regionfs.caching.disk.Claim;
+import io.regionfs.caching.disk.DiskOptions;
+import io.regionfs.caching.disk.PieceBuffer;
+import io.regionfs.caching.disk.PieceFiles;
+import io.regionfs.caching.disk.PieceKey;
+import io.regionfs.caching.disk.PieceStore;
+import io.regionfs.caching.disk.Shortage;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;

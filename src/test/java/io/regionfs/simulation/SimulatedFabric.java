@@ -1,13 +1,13 @@
 package io.regionfs.simulation;
 
-import io.regionfs.verbs.Access;
-import io.regionfs.verbs.Atomics;
-import io.regionfs.verbs.Connection;
-import io.regionfs.verbs.DeviceLimits;
-import io.regionfs.verbs.Fabric;
-import io.regionfs.verbs.FabricListener;
-import io.regionfs.verbs.RegisteredMemory;
-import io.regionfs.verbs.TransferException;
+import io.regionfs.net.verbs.Access;
+import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.Connection;
+import io.regionfs.net.verbs.DeviceLimits;
+import io.regionfs.net.verbs.Fabric;
+import io.regionfs.net.verbs.FabricListener;
+import io.regionfs.net.verbs.RegisteredMemory;
+import io.regionfs.net.verbs.TransferException;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;

@@ -1,7 +1,7 @@
 package io.regionfs.simulation;
 
-import io.regionfs.verbs.FabricListener;
-import io.regionfs.verbs.TransferException;
+import io.regionfs.net.verbs.FabricListener;
+import io.regionfs.net.verbs.TransferException;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Map;

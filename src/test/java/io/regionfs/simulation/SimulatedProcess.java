@@ -1,8 +1,8 @@
 package io.regionfs.simulation;
 
 import io.micrometer.core.instrument.Timer;
+import io.regionfs.base.threads.Environment;
 import io.regionfs.client.Lifetimes;
-import io.regionfs.threads.Environment;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;

@@ -1,11 +1,11 @@
 package io.regionfs.simulation;
 
-import io.regionfs.admin.QuotaMessages;
-import io.regionfs.meta.ClusterVersion;
-import io.regionfs.metaserver.state.Namespace;
-import io.regionfs.model.InodeId;
-import io.regionfs.store.LentMemory;
-import io.regionfs.verbs.lanes.LaneOptions;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.daemon.admin.QuotaMessages;
+import io.regionfs.memory.store.LentMemory;
+import io.regionfs.metadata.ClusterVersion;
+import io.regionfs.metadata.state.Namespace;
+import io.regionfs.net.verbs.lanes.LaneOptions;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

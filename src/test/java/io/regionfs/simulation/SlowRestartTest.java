@@ -3,8 +3,8 @@ package io.regionfs.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.fs.OpenFile;
-import io.regionfs.meta.client.Membership;
-import io.regionfs.meta.client.MetadataClient;
+import io.regionfs.metadata.client.Membership;
+import io.regionfs.metadata.client.MetadataClient;
 import io.regionfs.proto.Resumption;
 import java.net.InetSocketAddress;
 import java.time.Duration;

@@ -2,15 +2,15 @@ package io.regionfs.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.data.ChangedBytes;
-import io.regionfs.data.Region;
-import io.regionfs.data.TransferBuffer;
+import io.regionfs.base.model.FallocateMode;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.posix.Memory;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.FallocateMode;
-import io.regionfs.model.InodeId;
-import io.regionfs.posix.Memory;
+import io.regionfs.memory.ChangedBytes;
+import io.regionfs.memory.Region;
+import io.regionfs.memory.TransferBuffer;
+import io.regionfs.memory.store.AppendLock;
 import io.regionfs.proto.HomeCall;
-import io.regionfs.store.AppendLock;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

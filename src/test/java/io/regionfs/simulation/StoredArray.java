@@ -2,8 +2,8 @@ package io.regionfs.simulation;
 
 import static io.regionfs.simulation.MappedPages.PAGE;
 
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

@@ -3,9 +3,9 @@ package io.regionfs.simulation;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Layout;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Layout;
 import java.time.Duration;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;

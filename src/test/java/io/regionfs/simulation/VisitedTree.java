@@ -1,7 +1,7 @@
 package io.regionfs.simulation;
 
-import io.regionfs.model.FsException;
-import io.regionfs.model.Name;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.Name;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,7 +1,7 @@
 package io.regionfs.testing;
 
-import io.regionfs.posix.FileStat;
-import io.regionfs.posix.FilesAt;
+import io.regionfs.base.posix.FileStat;
+import io.regionfs.base.posix.FilesAt;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;

@@ -1,15 +1,15 @@
 package io.regionfs.cli.bench;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.Json;
+import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.UserInput;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.options.WrongUsage;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.Reporters;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.Json;
 import io.regionfs.daemon.state.Directories;
-import io.regionfs.model.Counts;
-import io.regionfs.model.UserInput;
-import io.regionfs.temporary.Reporter;
+import io.regionfs.jobs.Reporter;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;

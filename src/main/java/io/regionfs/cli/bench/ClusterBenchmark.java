@@ -1,18 +1,18 @@
 package io.regionfs.cli.bench;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.HostMessages;
-import io.regionfs.admin.HostMessages.Host;
-import io.regionfs.admin.Platform;
-import io.regionfs.admin.Program;
+import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.NativeText;
 import io.regionfs.cli.bench.DirectoryBenchmark.Load;
 import io.regionfs.cli.bench.DirectoryBenchmark.Step;
 import io.regionfs.cli.lookup.MountedPath;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.admin.HostMessages;
+import io.regionfs.daemon.admin.HostMessages.Host;
+import io.regionfs.daemon.admin.Platform;
+import io.regionfs.daemon.admin.Program;
 import io.regionfs.daemon.state.Directories;
-import io.regionfs.meta.Metadata;
-import io.regionfs.posix.FilesAt;
-import io.regionfs.posix.NativeText;
+import io.regionfs.metadata.Metadata;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;

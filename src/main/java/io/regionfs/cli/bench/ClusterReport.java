@@ -1,11 +1,11 @@
 package io.regionfs.cli.bench;
 
-import io.regionfs.admin.Platform;
+import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.Sizes;
 import io.regionfs.cli.bench.DirectoryBenchmark.Figures;
 import io.regionfs.cli.output.Screen;
 import io.regionfs.cli.output.Table;
-import io.regionfs.model.Counts;
-import io.regionfs.model.Sizes;
+import io.regionfs.daemon.admin.Platform;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;

@@ -1,7 +1,7 @@
 package io.regionfs.cli.bench;
 
-import io.regionfs.posix.TerminalText;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.base.posix.TerminalText;
+import io.regionfs.base.threads.DaemonThreads;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

@@ -1,16 +1,16 @@
 package io.regionfs.cli.bench;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.model.SocketName;
-import io.regionfs.posix.LibC;
-import io.regionfs.threads.DaemonThreads;
-import io.regionfs.verbs.Access;
-import io.regionfs.verbs.Batch;
-import io.regionfs.verbs.Connection;
-import io.regionfs.verbs.Fabric;
-import io.regionfs.verbs.RegisteredMemory;
-import io.regionfs.verbs.TransferException;
-import io.regionfs.verbs.TransferException.Reason;
+import io.regionfs.base.model.SocketName;
+import io.regionfs.base.posix.LibC;
+import io.regionfs.base.threads.DaemonThreads;
+import io.regionfs.net.verbs.Access;
+import io.regionfs.net.verbs.Batch;
+import io.regionfs.net.verbs.Connection;
+import io.regionfs.net.verbs.Fabric;
+import io.regionfs.net.verbs.RegisteredMemory;
+import io.regionfs.net.verbs.TransferException;
+import io.regionfs.net.verbs.TransferException.Reason;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;

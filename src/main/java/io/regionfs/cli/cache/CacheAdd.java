@@ -1,15 +1,15 @@
 package io.regionfs.cli.cache;
 
-import io.regionfs.admin.CacheMessages;
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.Program;
-import io.regionfs.bucket.AccessKeys;
-import io.regionfs.bucket.BucketAddress;
+import io.regionfs.base.model.Counts;
+import io.regionfs.base.posix.TerminalText;
+import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.options.BucketOptions;
-import io.regionfs.model.Counts;
-import io.regionfs.posix.TerminalText;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.daemon.admin.CacheMessages;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.Program;
+import io.regionfs.net.s3.AccessKeys;
+import io.regionfs.net.s3.BucketAddress;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

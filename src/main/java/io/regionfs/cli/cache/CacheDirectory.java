@@ -1,11 +1,11 @@
 package io.regionfs.cli.cache;
 
-import io.regionfs.admin.CacheMessages;
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ControlCommand;
+import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.cli.lookup.MountedPath;
-import io.regionfs.meta.Metadata;
-import io.regionfs.posix.mounts.MountTable;
+import io.regionfs.daemon.admin.CacheMessages;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.metadata.Metadata;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.DirectoryNotEmptyException;

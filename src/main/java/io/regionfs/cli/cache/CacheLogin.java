@@ -1,16 +1,16 @@
 package io.regionfs.cli.cache;
 
-import io.regionfs.admin.CacheMessages;
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.bucket.AccessKeys;
-import io.regionfs.bucket.BucketException;
-import io.regionfs.bucket.UserProfile;
+import io.regionfs.base.posix.mounts.MountTable;
+import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.process.BackgroundProcess;
 import io.regionfs.cli.process.ThisProgram;
-import io.regionfs.posix.mounts.MountTable;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.daemon.admin.CacheMessages;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.net.s3.AccessKeys;
+import io.regionfs.net.s3.BucketException;
+import io.regionfs.net.s3.UserProfile;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;

@@ -1,14 +1,14 @@
 package io.regionfs.cli.cache;
 
-import io.regionfs.admin.CacheMessages;
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.ProgressLine;
+import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.Sizes;
+import io.regionfs.base.threads.Backoff;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.output.ExitCodes;
-import io.regionfs.model.Counts;
-import io.regionfs.model.Sizes;
-import io.regionfs.threads.Backoff;
+import io.regionfs.daemon.admin.CacheMessages;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.admin.ProgressLine;
 import java.io.PrintWriter;
 import java.time.Duration;
 

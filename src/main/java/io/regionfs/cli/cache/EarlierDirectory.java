@@ -1,16 +1,16 @@
 package io.regionfs.cli.cache;
 
-import io.regionfs.archive.ArchivedFile;
-import io.regionfs.archive.Audience;
-import io.regionfs.archive.Caches;
-import io.regionfs.archive.RemovalList;
-import io.regionfs.archive.SavedFile;
-import io.regionfs.model.NewNamesPage;
-import io.regionfs.posix.FileStat;
-import io.regionfs.posix.FilesAt;
-import io.regionfs.posix.LibC;
-import io.regionfs.posix.NativeText;
-import io.regionfs.posix.SystemCallException;
+import io.regionfs.base.model.NewNamesPage;
+import io.regionfs.base.posix.FileStat;
+import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.LibC;
+import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.SystemCallException;
+import io.regionfs.copy.archive.ArchivedFile;
+import io.regionfs.copy.archive.Audience;
+import io.regionfs.copy.archive.Caches;
+import io.regionfs.copy.archive.RemovalList;
+import io.regionfs.copy.archive.SavedFile;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.regionfs.cli.cache;
 
-import io.regionfs.admin.ControlCommand;
+import io.regionfs.daemon.admin.ControlCommand;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;

@@ -1,6 +1,6 @@
 package io.regionfs.cli.cache;
 
-import io.regionfs.archive.Exclusions;
+import io.regionfs.copy.archive.Exclusions;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine;

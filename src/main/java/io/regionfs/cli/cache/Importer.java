@@ -1,7 +1,7 @@
 package io.regionfs.cli.cache;
 
-import io.regionfs.admin.CacheMessages;
 import io.regionfs.cli.output.JsonOption;
+import io.regionfs.daemon.admin.CacheMessages;
 import java.io.PrintWriter;
 import java.util.function.BiConsumer;
 import picocli.CommandLine;

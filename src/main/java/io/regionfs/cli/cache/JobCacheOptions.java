@@ -1,10 +1,10 @@
 package io.regionfs.cli.cache;
 
-import io.regionfs.archive.Exclusions;
-import io.regionfs.bucket.BucketAddress;
+import io.regionfs.base.model.UserInput;
 import io.regionfs.cli.options.BucketOptions;
-import io.regionfs.model.UserInput;
-import io.regionfs.temporary.Staging;
+import io.regionfs.copy.archive.Exclusions;
+import io.regionfs.jobs.Staging;
+import io.regionfs.net.s3.BucketAddress;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,10 +1,10 @@
 package io.regionfs.cli.cache;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.cli.options.BucketOptions;
 import io.regionfs.cli.output.Reporters;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.state.Directories;
-import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

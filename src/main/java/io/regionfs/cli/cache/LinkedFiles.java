@@ -1,11 +1,11 @@
 package io.regionfs.cli.cache;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.Program;
+import io.regionfs.base.posix.TerminalText;
+import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.cli.lookup.MountedPath;
-import io.regionfs.meta.Metadata;
-import io.regionfs.posix.TerminalText;
-import io.regionfs.posix.mounts.MountTable;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.Program;
+import io.regionfs.metadata.Metadata;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;

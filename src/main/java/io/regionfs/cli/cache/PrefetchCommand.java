@@ -1,8 +1,8 @@
 package io.regionfs.cli.cache;
 
-import io.regionfs.admin.ControlCommand;
 import io.regionfs.cli.lookup.ImpliedMount;
 import io.regionfs.cli.lookup.MountedPath;
+import io.regionfs.daemon.admin.ControlCommand;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;

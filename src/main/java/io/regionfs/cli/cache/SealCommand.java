@@ -1,17 +1,17 @@
 package io.regionfs.cli.cache;
 
-import io.regionfs.admin.Blocked;
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ProgressLine;
+import io.regionfs.base.model.Counts;
+import io.regionfs.base.posix.TerminalText;
+import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.cli.lookup.BlockedArguments;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.JsonOption;
+import io.regionfs.daemon.admin.Blocked;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ProgressLine;
 import io.regionfs.daemon.state.Directories;
-import io.regionfs.meta.Metadata;
-import io.regionfs.model.Counts;
-import io.regionfs.posix.TerminalText;
-import io.regionfs.posix.mounts.MountTable;
+import io.regionfs.metadata.Metadata;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.ByteBuffer;

@@ -1,18 +1,18 @@
 package io.regionfs.cli.doctor;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.Json;
 import io.regionfs.cli.options.DiskCacheCheck;
 import io.regionfs.cli.options.FabricOptions;
 import io.regionfs.cli.options.WrongUsage;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.Screen;
 import io.regionfs.client.Addresses;
-import io.regionfs.doctor.Doctor;
-import io.regionfs.doctor.FabricCheck;
-import io.regionfs.doctor.Finding;
-import io.regionfs.temporary.StepNamespaces;
-import io.regionfs.verbs.disni.FabricRequest;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.Json;
+import io.regionfs.daemon.doctor.Doctor;
+import io.regionfs.daemon.doctor.FabricCheck;
+import io.regionfs.daemon.doctor.Finding;
+import io.regionfs.jobs.StepNamespaces;
+import io.regionfs.net.verbs.disni.FabricRequest;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.InetSocketAddress;

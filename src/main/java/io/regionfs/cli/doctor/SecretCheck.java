@@ -1,15 +1,15 @@
 package io.regionfs.cli.doctor;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.auth.ClusterSecret;
-import io.regionfs.auth.DefaultSecret;
-import io.regionfs.auth.tls.Encryption;
 import io.regionfs.cli.options.FabricOptions;
 import io.regionfs.daemon.OpenPorts;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.doctor.Finding;
+import io.regionfs.daemon.doctor.Finding.Verdict;
 import io.regionfs.daemon.state.RunningMounts;
-import io.regionfs.doctor.Finding;
-import io.regionfs.doctor.Finding.Verdict;
+import io.regionfs.net.auth.ClusterSecret;
+import io.regionfs.net.auth.DefaultSecret;
+import io.regionfs.net.auth.tls.Encryption;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;

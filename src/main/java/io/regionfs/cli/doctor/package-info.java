@@ -1,5 +1,5 @@
 /**
- * The command {@code doctor}. The package {@code doctor} has the checks of the machine.
+ * The command {@code doctor}. The package {@code daemon.doctor} has the checks of the machine.
  *
  * <p>Invariant: it changes nothing.
  */

@@ -1,16 +1,16 @@
 package io.regionfs.cli.files;
 
-import io.regionfs.admin.Blocked;
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.FileMessages;
+import io.regionfs.base.model.Counts;
 import io.regionfs.cli.lookup.BlockedArguments;
 import io.regionfs.cli.lookup.ImpliedMount;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.JsonOption;
+import io.regionfs.daemon.admin.Blocked;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.admin.FileMessages;
 import io.regionfs.daemon.state.RunningMounts;
-import io.regionfs.model.Counts;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;

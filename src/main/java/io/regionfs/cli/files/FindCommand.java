@@ -1,18 +1,18 @@
 package io.regionfs.cli.files;
 
-import io.regionfs.admin.Blocked;
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.TreeWalk;
-import io.regionfs.admin.UnreadableFiles;
+import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.FileHealth;
+import io.regionfs.base.posix.TerminalText;
+import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.cli.lookup.BlockedArguments;
 import io.regionfs.cli.lookup.ImpliedMount;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.JsonOption;
-import io.regionfs.model.Counts;
-import io.regionfs.model.FileHealth;
-import io.regionfs.posix.TerminalText;
-import io.regionfs.posix.processes.Processes;
+import io.regionfs.daemon.admin.Blocked;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.admin.TreeWalk;
+import io.regionfs.daemon.admin.UnreadableFiles;
 import java.io.BufferedOutputStream;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;

@@ -1,11 +1,11 @@
 package io.regionfs.cli.files;
 
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.QuotaMessages;
+import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.Sizes;
 import io.regionfs.cli.lookup.MountQuestion;
 import io.regionfs.cli.output.ExitCodes;
-import io.regionfs.model.Counts;
-import io.regionfs.model.Sizes;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.admin.QuotaMessages;
 import java.io.PrintWriter;
 import java.util.Objects;
 import java.util.concurrent.Callable;

@@ -1,14 +1,14 @@
 package io.regionfs.cli.files;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.QuotaMessages;
+import io.regionfs.base.model.UserInput;
+import io.regionfs.base.posix.Users;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.options.WrongUsage;
 import io.regionfs.cli.output.ExitCodes;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.admin.QuotaMessages;
 import io.regionfs.daemon.state.RunningMounts;
-import io.regionfs.model.UserInput;
-import io.regionfs.posix.Users;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,9 +1,9 @@
 package io.regionfs.cli.files;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.cli.output.ExitCodes;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.state.Directories;
-import io.regionfs.posix.mounts.MountTable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

@@ -1,14 +1,14 @@
 package io.regionfs.cli.files;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.FileMessages;
-import io.regionfs.admin.Json;
+import io.regionfs.base.model.Counts;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.status.LockText;
 import io.regionfs.cli.status.StatusText;
-import io.regionfs.model.Counts;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.admin.FileMessages;
+import io.regionfs.daemon.admin.Json;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;

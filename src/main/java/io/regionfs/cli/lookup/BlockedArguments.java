@@ -1,13 +1,13 @@
 package io.regionfs.cli.lookup;
 
-import io.regionfs.admin.Blocked;
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ControlClient;
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.FileMessages;
-import io.regionfs.archive.MountAttributes;
-import io.regionfs.posix.FilesAt;
-import io.regionfs.posix.NativeText;
+import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.NativeText;
+import io.regionfs.copy.archive.MountAttributes;
+import io.regionfs.daemon.admin.Blocked;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ControlClient;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.admin.FileMessages;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;

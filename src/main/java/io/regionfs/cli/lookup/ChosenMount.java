@@ -1,13 +1,13 @@
 package io.regionfs.cli.lookup;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.mounts.MountTable;
+import io.regionfs.base.restart.KeptConnection;
+import io.regionfs.base.restart.WatchdogNote;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.MountedNodes;
 import io.regionfs.daemon.state.RunningMounts;
-import io.regionfs.posix.ShellWords;
-import io.regionfs.posix.mounts.MountTable;
-import io.regionfs.restart.KeptConnection;
-import io.regionfs.restart.WatchdogNote;
 import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

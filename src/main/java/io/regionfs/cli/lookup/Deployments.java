@@ -1,13 +1,13 @@
 package io.regionfs.cli.lookup;
 
-import io.regionfs.admin.Deployment;
-import io.regionfs.admin.ManualDeployment;
-import io.regionfs.admin.Program;
+import io.regionfs.daemon.admin.Deployment;
+import io.regionfs.daemon.admin.ManualDeployment;
+import io.regionfs.daemon.admin.Program;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.daemon.state.RunningMounts;
+import io.regionfs.jobs.UpDeployment;
+import io.regionfs.jobs.agent.WorkDirectory;
 import io.regionfs.kubernetes.ChartDeployment;
-import io.regionfs.temporary.UpDeployment;
-import io.regionfs.temporary.agent.WorkDirectory;
 import java.io.IOException;
 import java.util.Optional;
 

@@ -1,8 +1,8 @@
 package io.regionfs.cli.lookup;
 
-import io.regionfs.admin.ControlCommand;
+import io.regionfs.base.model.UserInput;
+import io.regionfs.daemon.admin.ControlCommand;
 import io.regionfs.daemon.state.RunningMounts;
-import io.regionfs.model.UserInput;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -1,7 +1,7 @@
 package io.regionfs.cli.lookup;
 
+import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.daemon.state.Directories;
-import io.regionfs.posix.mounts.MountTable;
 import java.nio.file.Path;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;

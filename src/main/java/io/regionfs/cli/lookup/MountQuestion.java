@@ -1,8 +1,8 @@
 package io.regionfs.cli.lookup;
 
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.Json;
 import io.regionfs.cli.output.JsonOption;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.admin.Json;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.Map;

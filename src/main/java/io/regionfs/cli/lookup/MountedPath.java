@@ -1,16 +1,16 @@
 package io.regionfs.cli.lookup;
 
-import io.regionfs.admin.Blocked;
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.TreeWalk;
+import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.SystemCallException;
+import io.regionfs.base.posix.mounts.MountTable;
+import io.regionfs.daemon.admin.Blocked;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.TreeWalk;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.MountedNodes;
 import io.regionfs.daemon.state.RunningMounts;
-import io.regionfs.meta.Metadata;
-import io.regionfs.posix.FilesAt;
-import io.regionfs.posix.NativeText;
-import io.regionfs.posix.SystemCallException;
-import io.regionfs.posix.mounts.MountTable;
+import io.regionfs.metadata.Metadata;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;

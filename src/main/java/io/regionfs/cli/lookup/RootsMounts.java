@@ -1,11 +1,11 @@
 package io.regionfs.cli.lookup;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.base.posix.mounts.MountTable;
+import io.regionfs.base.posix.processes.Processes;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.PublicSockets;
 import io.regionfs.daemon.state.RunningMounts;
-import io.regionfs.posix.mounts.MountTable;
-import io.regionfs.posix.processes.Processes;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

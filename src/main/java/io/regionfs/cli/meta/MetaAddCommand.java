@@ -1,9 +1,9 @@
 package io.regionfs.cli.meta;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ReplicaCalls;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.client.Addresses;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ReplicaCalls;
 import io.regionfs.daemon.meta.ReplicaAddresses;
 import io.regionfs.proto.Administration;
 import io.regionfs.proto.ReplicaAddress;

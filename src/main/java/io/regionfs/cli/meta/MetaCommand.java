@@ -1,7 +1,7 @@
 package io.regionfs.cli.meta;
 
-import io.regionfs.admin.Program;
-import io.regionfs.auth.ClusterSecret;
+import io.regionfs.base.model.SocketName;
+import io.regionfs.base.model.UserInput;
 import io.regionfs.cli.options.Capacities;
 import io.regionfs.cli.options.FabricOptions;
 import io.regionfs.cli.options.FurtherAddresses;
@@ -14,13 +14,13 @@ import io.regionfs.cli.process.PageAnnouncement;
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.MetaDaemon;
 import io.regionfs.daemon.OpenPorts;
+import io.regionfs.daemon.admin.Program;
 import io.regionfs.daemon.meta.MetaOptions;
 import io.regionfs.daemon.meta.ReplicaAddresses;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.SecretNote;
-import io.regionfs.metaserver.MetadataOptions;
-import io.regionfs.model.SocketName;
-import io.regionfs.model.UserInput;
+import io.regionfs.metadata.server.MetadataOptions;
+import io.regionfs.net.auth.ClusterSecret;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.InetSocketAddress;

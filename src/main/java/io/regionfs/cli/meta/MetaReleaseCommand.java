@@ -1,10 +1,10 @@
 package io.regionfs.cli.meta;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.base.model.UserInput;
 import io.regionfs.cli.output.ExitCodes;
-import io.regionfs.meta.ClusterNode;
-import io.regionfs.meta.client.MetadataClient;
-import io.regionfs.model.UserInput;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.metadata.ClusterNode;
+import io.regionfs.metadata.client.MetadataClient;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

@@ -1,8 +1,8 @@
 package io.regionfs.cli.meta;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ReplicaCalls;
 import io.regionfs.cli.output.ExitCodes;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ReplicaCalls;
 import io.regionfs.daemon.meta.ReplicaAddresses;
 import io.regionfs.proto.Administration;
 import java.io.IOException;

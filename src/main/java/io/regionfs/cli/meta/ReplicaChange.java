@@ -1,7 +1,7 @@
 package io.regionfs.cli.meta;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ReplicaCalls;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ReplicaCalls;
 import io.regionfs.proto.Administration;
 import java.io.PrintWriter;
 import java.time.Duration;

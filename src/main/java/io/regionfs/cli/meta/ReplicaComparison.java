@@ -1,6 +1,6 @@
 package io.regionfs.cli.meta;
 
-import io.regionfs.admin.ReplicaCalls;
+import io.regionfs.daemon.admin.ReplicaCalls;
 import io.regionfs.proto.AdministrationReply;
 import java.time.Duration;
 import java.util.HashMap;

@@ -1,13 +1,12 @@
 package io.regionfs.cli.mount;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.base.model.UserInput;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.process.Logging;
 import io.regionfs.cli.process.ThisProgram;
-import io.regionfs.csi.CsiDriver;
-import io.regionfs.csi.HostMount;
 import io.regionfs.daemon.SecretDecision;
 import io.regionfs.daemon.Supervisor;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.RunningMounts;
@@ -15,7 +14,8 @@ import io.regionfs.kubernetes.Api;
 import io.regionfs.kubernetes.ChartPod;
 import io.regionfs.kubernetes.GeneratedSecret;
 import io.regionfs.kubernetes.Uninstallation;
-import io.regionfs.model.UserInput;
+import io.regionfs.kubernetes.csi.CsiDriver;
+import io.regionfs.kubernetes.csi.HostMount;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

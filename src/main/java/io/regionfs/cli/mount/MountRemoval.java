@@ -1,15 +1,15 @@
 package io.regionfs.cli.mount;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.LibC;
+import io.regionfs.base.posix.mounts.Fusermount;
+import io.regionfs.base.posix.mounts.MountTable;
+import io.regionfs.base.posix.mounts.MountUsers;
+import io.regionfs.base.posix.processes.ThisProcess;
 import io.regionfs.cli.lookup.RootsMounts;
 import io.regionfs.cli.output.WorkDisplay;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.state.RunningMounts;
-import io.regionfs.model.Errno;
-import io.regionfs.posix.LibC;
-import io.regionfs.posix.mounts.Fusermount;
-import io.regionfs.posix.mounts.MountTable;
-import io.regionfs.posix.mounts.MountUsers;
-import io.regionfs.posix.processes.ThisProcess;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -1,5 +1,7 @@
 package io.regionfs.cli.mount;
 
+import io.regionfs.base.posix.SearchPaths;
+import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.cli.meta.MetaCommand;
 import io.regionfs.cli.process.BackgroundProcess;
 import io.regionfs.cli.process.DaemonRunner;
@@ -9,8 +11,6 @@ import io.regionfs.daemon.ServingProcess;
 import io.regionfs.daemon.meta.MetaOptions;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.ReplicaIdentity;
-import io.regionfs.posix.SearchPaths;
-import io.regionfs.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

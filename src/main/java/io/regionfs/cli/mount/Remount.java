@@ -1,15 +1,15 @@
 package io.regionfs.cli.mount;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.cache.disk.DiskOptions;
+import io.regionfs.caching.disk.DiskOptions;
 import io.regionfs.cli.options.ValueSyntax;
 import io.regionfs.client.Addresses;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.options.MountFlags;
 import io.regionfs.daemon.options.MountWords;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.fs.options.Coherence;
-import io.regionfs.verbs.disni.Pinning;
-import io.regionfs.verbs.lanes.LaneOptions;
+import io.regionfs.net.verbs.disni.Pinning;
+import io.regionfs.net.verbs.lanes.LaneOptions;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

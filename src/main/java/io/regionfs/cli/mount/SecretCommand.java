@@ -1,8 +1,8 @@
 package io.regionfs.cli.mount;
 
-import io.regionfs.auth.DefaultSecret;
-import io.regionfs.auth.SecretFile;
 import io.regionfs.cli.output.ExitCodes;
+import io.regionfs.net.auth.DefaultSecret;
+import io.regionfs.net.auth.SecretFile;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;

@@ -1,9 +1,9 @@
 package io.regionfs.cli.mount;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.HostMessages;
-import io.regionfs.admin.NodeStatus;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.admin.HostMessages;
+import io.regionfs.daemon.admin.NodeStatus;
 import io.regionfs.daemon.state.RunningMounts;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,13 +1,13 @@
 package io.regionfs.cli.options;
 
-import io.regionfs.bucket.AccessKeys;
-import io.regionfs.bucket.Bucket;
-import io.regionfs.bucket.BucketAddress;
-import io.regionfs.bucket.BucketException;
-import io.regionfs.bucket.Endpoint;
-import io.regionfs.bucket.ReadableBucket;
-import io.regionfs.bucket.UserProfile;
-import io.regionfs.bucket.WaitNotices;
+import io.regionfs.net.s3.AccessKeys;
+import io.regionfs.net.s3.Bucket;
+import io.regionfs.net.s3.BucketAddress;
+import io.regionfs.net.s3.BucketException;
+import io.regionfs.net.s3.Endpoint;
+import io.regionfs.net.s3.ReadableBucket;
+import io.regionfs.net.s3.UserProfile;
+import io.regionfs.net.s3.WaitNotices;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

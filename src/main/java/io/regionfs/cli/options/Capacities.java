@@ -1,8 +1,8 @@
 package io.regionfs.cli.options;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.base.posix.memory.MemoryGroup;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.state.Directories;
-import io.regionfs.posix.memory.MemoryGroup;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

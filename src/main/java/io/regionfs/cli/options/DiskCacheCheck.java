@@ -1,10 +1,10 @@
 package io.regionfs.cli.options;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.cache.disk.DiskDirectory;
-import io.regionfs.cache.disk.Medium;
-import io.regionfs.doctor.Finding;
-import io.regionfs.model.Sizes;
+import io.regionfs.base.model.Sizes;
+import io.regionfs.caching.disk.DiskDirectory;
+import io.regionfs.caching.disk.Medium;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.doctor.Finding;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;

@@ -1,7 +1,7 @@
 package io.regionfs.cli.options;
 
-import io.regionfs.cache.disk.DiskOptions;
-import io.regionfs.model.UserInput;
+import io.regionfs.base.model.UserInput;
+import io.regionfs.caching.disk.DiskOptions;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,14 +1,14 @@
 package io.regionfs.cli.options;
 
-import io.regionfs.admin.HostMessages;
-import io.regionfs.auth.ClusterSecret;
+import io.regionfs.base.model.UserInput;
+import io.regionfs.daemon.admin.HostMessages;
 import io.regionfs.daemon.options.SecretChoice;
-import io.regionfs.model.UserInput;
-import io.regionfs.verbs.device.DeviceName;
-import io.regionfs.verbs.disni.FabricRequest;
-import io.regionfs.verbs.disni.FabricSelection;
-import io.regionfs.verbs.disni.Pinning;
-import io.regionfs.verbs.lanes.LaneOptions;
+import io.regionfs.net.auth.ClusterSecret;
+import io.regionfs.net.verbs.device.DeviceName;
+import io.regionfs.net.verbs.disni.FabricRequest;
+import io.regionfs.net.verbs.disni.FabricSelection;
+import io.regionfs.net.verbs.disni.Pinning;
+import io.regionfs.net.verbs.lanes.LaneOptions;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.net.InetAddress;

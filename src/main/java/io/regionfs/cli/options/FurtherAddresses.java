@@ -1,7 +1,7 @@
 package io.regionfs.cli.options;
 
 import io.regionfs.client.Addresses;
-import io.regionfs.verbs.lanes.LaneOptions;
+import io.regionfs.net.verbs.lanes.LaneOptions;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;

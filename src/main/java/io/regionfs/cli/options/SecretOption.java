@@ -1,11 +1,11 @@
 package io.regionfs.cli.options;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.auth.ClusterSecret;
-import io.regionfs.auth.DefaultSecret;
-import io.regionfs.auth.SecretFile;
+import io.regionfs.base.model.UserInput;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.options.SecretChoice;
-import io.regionfs.model.UserInput;
+import io.regionfs.net.auth.ClusterSecret;
+import io.regionfs.net.auth.DefaultSecret;
+import io.regionfs.net.auth.SecretFile;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;

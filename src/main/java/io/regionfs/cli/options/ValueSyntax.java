@@ -1,6 +1,6 @@
 package io.regionfs.cli.options;
 
-import io.regionfs.model.UserInput;
+import io.regionfs.base.model.UserInput;
 import java.nio.file.Path;
 import picocli.CommandLine;
 import picocli.CommandLine.TypeConversionException;

@@ -1,6 +1,6 @@
 package io.regionfs.cli.output;
 
-import io.regionfs.posix.TerminalText;
+import io.regionfs.base.posix.TerminalText;
 import java.io.PrintWriter;
 import java.io.Writer;
 import java.util.Arrays;

@@ -1,6 +1,6 @@
 package io.regionfs.cli.output;
 
-import io.regionfs.admin.Json;
+import io.regionfs.daemon.admin.Json;
 import java.io.PrintWriter;
 import java.util.Objects;
 import java.util.function.Consumer;

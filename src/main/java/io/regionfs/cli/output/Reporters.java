@@ -1,6 +1,6 @@
 package io.regionfs.cli.output;
 
-import io.regionfs.temporary.Reporter;
+import io.regionfs.jobs.Reporter;
 import picocli.CommandLine.Model.CommandSpec;
 
 /** Lets the work on a temporary cluster report under the name of a command. */

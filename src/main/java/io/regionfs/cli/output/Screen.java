@@ -1,8 +1,8 @@
 package io.regionfs.cli.output;
 
-import io.regionfs.model.UserInput;
-import io.regionfs.posix.TerminalSize;
-import io.regionfs.posix.processes.Processes;
+import io.regionfs.base.model.UserInput;
+import io.regionfs.base.posix.TerminalSize;
+import io.regionfs.base.posix.processes.Processes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Matcher;

@@ -1,7 +1,7 @@
 package io.regionfs.cli.output;
 
+import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.daemon.state.LongWork;
-import io.regionfs.threads.DaemonThreads;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;

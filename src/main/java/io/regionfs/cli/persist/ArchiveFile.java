@@ -1,6 +1,6 @@
 package io.regionfs.cli.persist;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.state.Directories;
 import java.io.IOException;
 import java.nio.channels.FileChannel;

@@ -1,12 +1,12 @@
 package io.regionfs.cli.persist;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.Json;
-import io.regionfs.archive.Progress;
-import io.regionfs.model.Counts;
-import io.regionfs.model.Sizes;
-import io.regionfs.posix.processes.Processes;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.Sizes;
+import io.regionfs.base.posix.processes.Processes;
+import io.regionfs.base.threads.DaemonThreads;
+import io.regionfs.copy.archive.Progress;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.Json;
 import java.io.PrintWriter;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -2,10 +2,10 @@ package io.regionfs.cli.persist;
 
 import io.regionfs.cli.options.BucketWriteOptions;
 import io.regionfs.cli.options.ValueSyntax;
+import io.regionfs.copy.persist.Copier;
+import io.regionfs.copy.persist.Generation;
+import io.regionfs.copy.persist.Target;
 import io.regionfs.daemon.state.Directories;
-import io.regionfs.persist.Copier;
-import io.regionfs.persist.Generation;
-import io.regionfs.persist.Target;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.Writer;

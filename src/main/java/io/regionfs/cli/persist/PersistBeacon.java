@@ -1,13 +1,13 @@
 package io.regionfs.cli.persist;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ControlClient;
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.Persisted;
+import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.cli.lookup.MountedPath;
+import io.regionfs.copy.persist.Manifest;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ControlClient;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.admin.Persisted;
 import io.regionfs.daemon.state.Directories;
-import io.regionfs.persist.Manifest;
-import io.regionfs.threads.DaemonThreads;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.concurrent.Semaphore;

@@ -1,14 +1,14 @@
 package io.regionfs.cli.persist;
 
-import io.regionfs.admin.Json;
-import io.regionfs.archive.Exclusions;
+import io.regionfs.base.model.UserInput;
+import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.cli.options.BucketWriteOptions;
+import io.regionfs.copy.archive.Exclusions;
+import io.regionfs.copy.persist.Claim;
+import io.regionfs.copy.persist.Persister;
+import io.regionfs.copy.persist.Target;
+import io.regionfs.daemon.admin.Json;
 import io.regionfs.daemon.state.Directories;
-import io.regionfs.model.UserInput;
-import io.regionfs.persist.Claim;
-import io.regionfs.persist.Persister;
-import io.regionfs.persist.Target;
-import io.regionfs.posix.mounts.MountTable;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;

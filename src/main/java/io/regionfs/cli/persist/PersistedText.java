@@ -1,9 +1,9 @@
 package io.regionfs.cli.persist;
 
-import io.regionfs.admin.Persisted;
-import io.regionfs.model.Counts;
-import io.regionfs.model.Sizes;
-import io.regionfs.posix.TerminalText;
+import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.Sizes;
+import io.regionfs.base.posix.TerminalText;
+import io.regionfs.daemon.admin.Persisted;
 import java.time.Duration;
 
 /** A persisted directory, as {@code status}, {@code top} and the summary of {@code run} show it. */

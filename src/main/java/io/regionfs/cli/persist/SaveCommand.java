@@ -1,11 +1,11 @@
 package io.regionfs.cli.persist;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.archive.Progress;
-import io.regionfs.archive.TreeSaver;
+import io.regionfs.base.posix.NativeText;
 import io.regionfs.cli.output.ExitCodes;
+import io.regionfs.copy.archive.Progress;
+import io.regionfs.copy.archive.TreeSaver;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.state.Directories;
-import io.regionfs.posix.NativeText;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.IOException;

@@ -1,13 +1,13 @@
 package io.regionfs.cli.persist;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.bucket.BucketAddress;
+import io.regionfs.base.model.UserInput;
 import io.regionfs.cli.options.BucketOptions;
 import io.regionfs.cli.output.Reporters;
-import io.regionfs.model.UserInput;
-import io.regionfs.persist.BucketTarget;
-import io.regionfs.persist.DirectoryTarget;
-import io.regionfs.persist.Target;
+import io.regionfs.copy.persist.BucketTarget;
+import io.regionfs.copy.persist.DirectoryTarget;
+import io.regionfs.copy.persist.Target;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.net.s3.BucketAddress;
 import java.io.IOException;
 import java.net.URL;
 import java.nio.file.Files;

@@ -1,11 +1,11 @@
 package io.regionfs.cli.placement;
 
-import io.regionfs.admin.Balancer;
-import io.regionfs.admin.MoveOutcome;
 import io.regionfs.cli.lookup.ChosenMount;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.JsonOption;
+import io.regionfs.daemon.admin.Balancer;
+import io.regionfs.daemon.admin.MoveOutcome;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.Objects;

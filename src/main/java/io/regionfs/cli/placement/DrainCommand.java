@@ -1,16 +1,16 @@
 package io.regionfs.cli.placement;
 
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.HostDrain;
-import io.regionfs.admin.MoveOutcome;
 import io.regionfs.cli.lookup.ChosenMount;
 import io.regionfs.cli.lookup.HostNames;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.JsonOption;
 import io.regionfs.cli.output.Reporters;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.admin.HostDrain;
+import io.regionfs.daemon.admin.MoveOutcome;
 import io.regionfs.daemon.state.RunningMounts;
-import io.regionfs.temporary.Maintenance;
+import io.regionfs.jobs.Maintenance;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.Objects;

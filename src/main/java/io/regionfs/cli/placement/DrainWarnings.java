@@ -1,6 +1,6 @@
 package io.regionfs.cli.placement;
 
-import io.regionfs.admin.NodeStatus;
+import io.regionfs.daemon.admin.NodeStatus;
 import java.util.List;
 import java.util.Optional;
 

@@ -1,14 +1,14 @@
 package io.regionfs.cli.placement;
 
-import io.regionfs.admin.Blocked;
-import io.regionfs.admin.FileMover;
-import io.regionfs.admin.MoveOutcome;
+import io.regionfs.base.model.Counts;
 import io.regionfs.cli.lookup.BlockedArguments;
 import io.regionfs.cli.lookup.HostNames;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.JsonOption;
-import io.regionfs.model.Counts;
+import io.regionfs.daemon.admin.Blocked;
+import io.regionfs.daemon.admin.FileMover;
+import io.regionfs.daemon.admin.MoveOutcome;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,10 +1,10 @@
 package io.regionfs.cli.process;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.base.posix.LibC;
+import io.regionfs.base.posix.processes.PrivateFiles;
 import io.regionfs.daemon.Launch;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.state.Directories;
-import io.regionfs.posix.LibC;
-import io.regionfs.posix.processes.PrivateFiles;
 import java.io.BufferedReader;
 import java.io.File;
 import java.io.IOException;

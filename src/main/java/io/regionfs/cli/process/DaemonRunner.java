@@ -1,15 +1,15 @@
 package io.regionfs.cli.process;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.admin.CommandException;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.posix.processes.PrivateFiles;
+import io.regionfs.base.posix.processes.ServiceNotification;
+import io.regionfs.base.threads.SystemEnvironment;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.FailureText;
 import io.regionfs.daemon.ServingProcess;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.state.LongWork;
-import io.regionfs.model.FsException;
-import io.regionfs.posix.processes.PrivateFiles;
-import io.regionfs.posix.processes.ServiceNotification;
-import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.lang.management.ManagementFactory;

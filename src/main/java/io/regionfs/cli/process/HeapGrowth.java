@@ -1,6 +1,6 @@
 package io.regionfs.cli.process;
 
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.base.threads.DaemonThreads;
 import java.lang.ref.Reference;
 import java.lang.ref.ReferenceQueue;
 import java.lang.ref.WeakReference;

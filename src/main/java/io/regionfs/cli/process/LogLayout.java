@@ -3,7 +3,7 @@ package io.regionfs.cli.process;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.spi.ThrowableProxyUtil;
 import ch.qos.logback.core.LayoutBase;
-import io.regionfs.posix.TerminalText;
+import io.regionfs.base.posix.TerminalText;
 import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
 import java.util.Locale;

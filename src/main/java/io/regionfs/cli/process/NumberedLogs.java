@@ -2,7 +2,7 @@ package io.regionfs.cli.process;
 
 import ch.qos.logback.core.rolling.RollingPolicyBase;
 import ch.qos.logback.core.rolling.RolloverFailure;
-import io.regionfs.posix.processes.PrivateFiles;
+import io.regionfs.base.posix.processes.PrivateFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

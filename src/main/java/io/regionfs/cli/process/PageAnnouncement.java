@@ -1,8 +1,8 @@
 package io.regionfs.cli.process;
 
+import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.daemon.state.Directories;
 import io.regionfs.daemon.state.PageLink;
-import io.regionfs.posix.processes.Processes;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;

@@ -3,12 +3,12 @@ package io.regionfs.cli.status;
 import static io.regionfs.cli.output.Table.number;
 import static io.regionfs.cli.output.Table.text;
 
-import io.regionfs.admin.ActivityReply;
-import io.regionfs.admin.CacheUse;
+import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.Sizes;
+import io.regionfs.base.posix.TerminalText;
 import io.regionfs.cli.output.Table;
-import io.regionfs.model.Counts;
-import io.regionfs.model.Sizes;
-import io.regionfs.posix.TerminalText;
+import io.regionfs.daemon.admin.ActivityReply;
+import io.regionfs.daemon.admin.CacheUse;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.UnaryOperator;

@@ -1,7 +1,7 @@
 package io.regionfs.cli.status;
 
-import io.regionfs.admin.NodeStatus;
-import io.regionfs.model.Sizes;
+import io.regionfs.base.model.Sizes;
+import io.regionfs.daemon.admin.NodeStatus;
 import java.io.PrintWriter;
 import java.util.List;
 

@@ -1,12 +1,12 @@
 package io.regionfs.cli.status;
 
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.HostMessages;
 import io.regionfs.cli.lookup.ChosenMount;
 import io.regionfs.cli.lookup.HostNames;
 import io.regionfs.cli.lookup.MountQuestion;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.Screen;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.admin.HostMessages;
 import io.regionfs.daemon.state.RunningMounts;
 import java.io.PrintWriter;
 import java.nio.file.Path;

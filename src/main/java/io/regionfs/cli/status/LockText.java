@@ -3,11 +3,11 @@ package io.regionfs.cli.status;
 import static io.regionfs.cli.output.Table.number;
 import static io.regionfs.cli.output.Table.text;
 
-import io.regionfs.admin.Locks;
+import io.regionfs.base.model.Counts;
+import io.regionfs.base.posix.TerminalText;
 import io.regionfs.cli.output.Table;
 import io.regionfs.cli.persist.Schedule;
-import io.regionfs.model.Counts;
-import io.regionfs.posix.TerminalText;
+import io.regionfs.daemon.admin.Locks;
 import java.io.PrintWriter;
 import java.time.Duration;
 import java.util.ArrayList;

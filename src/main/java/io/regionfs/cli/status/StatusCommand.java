@@ -1,12 +1,12 @@
 package io.regionfs.cli.status;
 
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.Json;
-import io.regionfs.admin.NodeStatus;
-import io.regionfs.admin.Program;
 import io.regionfs.cli.lookup.ChosenMount;
 import io.regionfs.cli.lookup.ImpliedMount;
 import io.regionfs.cli.output.ExitCodes;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.admin.Json;
+import io.regionfs.daemon.admin.NodeStatus;
+import io.regionfs.daemon.admin.Program;
 import io.regionfs.daemon.state.MountedNodes;
 import io.regionfs.daemon.state.RunningMounts;
 import java.io.PrintWriter;

@@ -1,15 +1,15 @@
 package io.regionfs.cli.status;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ControlClient;
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.Json;
 import io.regionfs.client.Addresses;
-import io.regionfs.monitor.PageData;
-import io.regionfs.monitor.PageToken;
-import io.regionfs.monitor.RetainedHistory;
-import io.regionfs.monitor.WebPage;
-import io.regionfs.temporary.RemoteMount;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ControlClient;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.admin.Json;
+import io.regionfs.daemon.monitor.PageData;
+import io.regionfs.daemon.monitor.PageToken;
+import io.regionfs.daemon.monitor.RetainedHistory;
+import io.regionfs.daemon.monitor.WebPage;
+import io.regionfs.jobs.RemoteMount;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;

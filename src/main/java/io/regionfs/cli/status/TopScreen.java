@@ -1,10 +1,10 @@
 package io.regionfs.cli.status;
 
-import io.regionfs.admin.ActivityReply;
-import io.regionfs.admin.CommandException;
+import io.regionfs.base.posix.TerminalText;
+import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.cli.output.Screen;
-import io.regionfs.posix.TerminalText;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.daemon.admin.ActivityReply;
+import io.regionfs.daemon.admin.CommandException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,9 +1,9 @@
 package io.regionfs.cli.sync;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.cli.options.WrongUsage;
 import io.regionfs.cli.output.ExitCodes;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.daemon.admin.CommandException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.Objects;

@@ -1,15 +1,15 @@
 package io.regionfs.cli.sync;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.admin.CommandException;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.LibC;
+import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.SystemCallException;
+import io.regionfs.base.posix.mounts.MountTable;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.state.Directories;
-import io.regionfs.model.Errno;
-import io.regionfs.posix.FilesAt;
-import io.regionfs.posix.LibC;
-import io.regionfs.posix.Memory;
-import io.regionfs.posix.NativeText;
-import io.regionfs.posix.SystemCallException;
-import io.regionfs.posix.mounts.MountTable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -18,6 +18,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.OptionalLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 
 /**
  * The first word of a file in a mount. Its calls are thread-safe. Deadlines are values of {@link

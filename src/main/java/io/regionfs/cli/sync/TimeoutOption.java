@@ -1,8 +1,8 @@
 package io.regionfs.cli.sync;
 
+import io.regionfs.base.model.UserInput;
 import io.regionfs.cli.options.WrongUsage;
 import io.regionfs.cli.output.ExitCodes;
-import io.regionfs.model.UserInput;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.Objects;

@@ -1,10 +1,10 @@
 package io.regionfs.cli.up;
 
-import io.regionfs.meta.Metadata;
-import io.regionfs.model.Sizes;
-import io.regionfs.posix.FilesAt;
-import io.regionfs.posix.SystemCallException;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.base.model.Sizes;
+import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.SystemCallException;
+import io.regionfs.base.threads.DaemonThreads;
+import io.regionfs.metadata.Metadata;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileStore;

@@ -1,14 +1,14 @@
 package io.regionfs.cli.up;
 
-import io.regionfs.archive.Caches;
-import io.regionfs.archive.OwnDirectories;
-import io.regionfs.model.Counts;
-import io.regionfs.model.Sizes;
-import io.regionfs.posix.FileStat;
-import io.regionfs.posix.FilesAt;
-import io.regionfs.posix.LibC;
-import io.regionfs.posix.NativeText;
-import io.regionfs.posix.SystemCallException;
+import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.Sizes;
+import io.regionfs.base.posix.FileStat;
+import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.LibC;
+import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.SystemCallException;
+import io.regionfs.copy.archive.Caches;
+import io.regionfs.copy.archive.OwnDirectories;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.HashSet;

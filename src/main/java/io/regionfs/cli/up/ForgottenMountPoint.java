@@ -1,6 +1,6 @@
 package io.regionfs.cli.up;
 
-import io.regionfs.posix.ShellWords;
+import io.regionfs.base.posix.ShellWords;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;

@@ -1,10 +1,10 @@
 package io.regionfs.cli.up;
 
 import io.regionfs.cli.persist.Targets;
-import io.regionfs.temporary.Agents;
-import io.regionfs.temporary.Launcher;
-import io.regionfs.temporary.agent.AgentCall;
-import io.regionfs.temporary.agent.CopierThreads;
+import io.regionfs.jobs.Agents;
+import io.regionfs.jobs.Launcher;
+import io.regionfs.jobs.agent.AgentCall;
+import io.regionfs.jobs.agent.CopierThreads;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -1,6 +1,6 @@
 package io.regionfs.cli.up;
 
-import io.regionfs.temporary.HostRequest;
+import io.regionfs.jobs.HostRequest;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,8 +1,8 @@
 package io.regionfs.cli.up;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.state.Directories;
-import io.regionfs.temporary.Reporter;
+import io.regionfs.jobs.Reporter;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;

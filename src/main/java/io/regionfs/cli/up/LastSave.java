@@ -1,16 +1,16 @@
 package io.regionfs.cli.up;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.Program;
-import io.regionfs.posix.processes.Processes;
-import io.regionfs.temporary.Agents;
-import io.regionfs.temporary.JobEnd;
-import io.regionfs.temporary.ServiceWatch;
-import io.regionfs.temporary.StageOut;
-import io.regionfs.temporary.Staging;
-import io.regionfs.temporary.Startup;
-import io.regionfs.temporary.agent.AgentCall;
-import io.regionfs.temporary.agent.ClusterPlan;
+import io.regionfs.base.posix.processes.Processes;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.Program;
+import io.regionfs.jobs.Agents;
+import io.regionfs.jobs.JobEnd;
+import io.regionfs.jobs.ServiceWatch;
+import io.regionfs.jobs.StageOut;
+import io.regionfs.jobs.Staging;
+import io.regionfs.jobs.Startup;
+import io.regionfs.jobs.agent.AgentCall;
+import io.regionfs.jobs.agent.ClusterPlan;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -1,16 +1,16 @@
 package io.regionfs.cli.up;
 
-import io.regionfs.admin.Program;
-import io.regionfs.archive.Exclusions;
+import io.regionfs.base.model.UserInput;
 import io.regionfs.cli.options.BucketOptions;
 import io.regionfs.cli.options.BucketWriteOptions;
 import io.regionfs.cli.persist.Schedule;
 import io.regionfs.cli.persist.Targets;
-import io.regionfs.model.UserInput;
-import io.regionfs.persist.Persister;
-import io.regionfs.persist.Restore;
-import io.regionfs.persist.Target;
-import io.regionfs.temporary.Staging;
+import io.regionfs.copy.archive.Exclusions;
+import io.regionfs.copy.persist.Persister;
+import io.regionfs.copy.persist.Restore;
+import io.regionfs.copy.persist.Target;
+import io.regionfs.daemon.admin.Program;
+import io.regionfs.jobs.Staging;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,9 +1,9 @@
 package io.regionfs.cli.up;
 
-import io.regionfs.model.UserInput;
-import io.regionfs.posix.TerminalText;
-import io.regionfs.posix.processes.Processes;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.base.model.UserInput;
+import io.regionfs.base.posix.TerminalText;
+import io.regionfs.base.posix.processes.Processes;
+import io.regionfs.base.threads.DaemonThreads;
 import java.io.BufferedReader;
 import java.io.FileOutputStream;
 import java.io.IOException;

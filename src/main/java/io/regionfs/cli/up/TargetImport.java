@@ -1,14 +1,14 @@
 package io.regionfs.cli.up;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.Program;
-import io.regionfs.persist.BucketTarget;
-import io.regionfs.persist.ForeignFiles;
-import io.regionfs.persist.Generation;
-import io.regionfs.persist.Persister;
-import io.regionfs.persist.Target;
-import io.regionfs.posix.ShellWords;
-import io.regionfs.temporary.Reporter;
+import io.regionfs.base.posix.ShellWords;
+import io.regionfs.copy.persist.BucketTarget;
+import io.regionfs.copy.persist.ForeignFiles;
+import io.regionfs.copy.persist.Generation;
+import io.regionfs.copy.persist.Persister;
+import io.regionfs.copy.persist.Target;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.Program;
+import io.regionfs.jobs.Reporter;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;

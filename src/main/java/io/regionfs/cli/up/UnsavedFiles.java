@@ -1,9 +1,9 @@
 package io.regionfs.cli.up;
 
-import io.regionfs.posix.FileStat;
-import io.regionfs.posix.NativeText;
-import io.regionfs.posix.SystemCallException;
-import io.regionfs.threads.DaemonThreads;
+import io.regionfs.base.posix.FileStat;
+import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.SystemCallException;
+import io.regionfs.base.threads.DaemonThreads;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;

@@ -1,14 +1,14 @@
 package io.regionfs.cli.up;
 
-import io.regionfs.admin.Json;
+import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.cli.output.Reporters;
-import io.regionfs.posix.mounts.MountTable;
-import io.regionfs.temporary.Agents;
-import io.regionfs.temporary.Reporter;
-import io.regionfs.temporary.Startup;
-import io.regionfs.temporary.Survey;
-import io.regionfs.temporary.agent.ClusterPlan;
-import io.regionfs.temporary.agent.WorkDirectory;
+import io.regionfs.daemon.admin.Json;
+import io.regionfs.jobs.Agents;
+import io.regionfs.jobs.Reporter;
+import io.regionfs.jobs.Startup;
+import io.regionfs.jobs.Survey;
+import io.regionfs.jobs.agent.ClusterPlan;
+import io.regionfs.jobs.agent.WorkDirectory;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;

@@ -1,10 +1,10 @@
 package io.regionfs.cli.up;
 
+import io.regionfs.base.model.UserInput;
 import io.regionfs.cli.options.DiskCacheOptions;
-import io.regionfs.model.UserInput;
-import io.regionfs.temporary.ClusterRequest;
-import io.regionfs.temporary.Staging;
-import io.regionfs.verbs.disni.FabricRequest;
+import io.regionfs.jobs.ClusterRequest;
+import io.regionfs.jobs.Staging;
+import io.regionfs.net.verbs.disni.FabricRequest;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

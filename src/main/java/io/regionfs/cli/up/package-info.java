@@ -1,5 +1,5 @@
 /**
- * The commands {@code up}, {@code down} and {@code run}. The package {@code temporary} directs the
+ * The commands {@code up}, {@code down} and {@code run}. The package {@code jobs} directs the
  * hosts.
  *
  * <p>Invariant: a wrong command line is refused before any host is asked.

@@ -1,7 +1,7 @@
 package io.regionfs.daemon.meta;
 
-import io.regionfs.admin.Program;
 import io.regionfs.client.Addresses;
+import io.regionfs.daemon.admin.Program;
 import io.regionfs.daemon.state.ReplicaIdentity;
 import io.regionfs.proto.AdministrationReply;
 import java.util.ArrayList;

@@ -2,8 +2,8 @@ package io.regionfs.daemon.meta;
 
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.options.SecretChoice;
-import io.regionfs.metaserver.MetadataOptions;
-import io.regionfs.verbs.disni.FabricRequest;
+import io.regionfs.metadata.server.MetadataOptions;
+import io.regionfs.net.verbs.disni.FabricRequest;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -1,10 +1,13 @@
 package io.regionfs.daemon.meta;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ReplicaCalls;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.LibC;
+import io.regionfs.base.threads.Backoff;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ReplicaCalls;
 import io.regionfs.daemon.state.ReplicaIdentity;
-import io.regionfs.model.Errno;
-import io.regionfs.posix.LibC;
+import io.regionfs.net.rpc.RpcClient;
+import io.regionfs.net.rpc.RpcException;
 import io.regionfs.proto.AddReplica;
 import io.regionfs.proto.Administration;
 import io.regionfs.proto.Found;
@@ -13,9 +16,6 @@ import io.regionfs.proto.Operation;
 import io.regionfs.proto.Rejoin;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
-import io.regionfs.rpc.RpcClient;
-import io.regionfs.rpc.RpcException;
-import io.regionfs.threads.Backoff;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.List;

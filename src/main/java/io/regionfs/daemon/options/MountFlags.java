@@ -1,10 +1,10 @@
 package io.regionfs.daemon.options;
 
+import io.regionfs.base.model.UserInput;
+import io.regionfs.fs.fuse.transport.Transport;
 import io.regionfs.fs.options.Coherence;
 import io.regionfs.fs.options.FsOptions;
 import io.regionfs.fs.options.Lifetime;
-import io.regionfs.fuse.transport.Transport;
-import io.regionfs.model.UserInput;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;

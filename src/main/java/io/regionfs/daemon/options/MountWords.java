@@ -1,6 +1,6 @@
 package io.regionfs.daemon.options;
 
-import io.regionfs.model.UserInput;
+import io.regionfs.base.model.UserInput;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -1,12 +1,12 @@
 package io.regionfs.daemon.options;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.cache.disk.DiskOptions;
+import io.regionfs.base.model.UserInput;
+import io.regionfs.base.posix.LibC;
+import io.regionfs.caching.disk.DiskOptions;
 import io.regionfs.client.Addresses;
-import io.regionfs.fuse.FuseOptions;
-import io.regionfs.model.UserInput;
-import io.regionfs.posix.LibC;
-import io.regionfs.verbs.disni.FabricRequest;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.fs.fuse.FuseOptions;
+import io.regionfs.net.verbs.disni.FabricRequest;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.ArrayList;

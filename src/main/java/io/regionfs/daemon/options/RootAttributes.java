@@ -1,9 +1,9 @@
 package io.regionfs.daemon.options;
 
-import io.regionfs.model.AttributeChange;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.UserInput;
-import io.regionfs.posix.Users;
+import io.regionfs.base.model.AttributeChange;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.UserInput;
+import io.regionfs.base.posix.Users;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

@@ -1,6 +1,6 @@
 package io.regionfs.daemon.options;
 
-import io.regionfs.model.UserInput;
+import io.regionfs.base.model.UserInput;
 import java.util.Locale;
 
 /** Which users of a host have only the rights of the user nobody. */

@@ -1,17 +1,17 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.base.model.Sizes;
+import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.mounts.HugePages;
+import io.regionfs.base.posix.mounts.MountTable;
+import io.regionfs.base.posix.processes.ServiceNotification;
 import io.regionfs.client.Addresses;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.options.NodeOptions;
-import io.regionfs.model.Sizes;
-import io.regionfs.posix.ShellWords;
-import io.regionfs.posix.mounts.HugePages;
-import io.regionfs.posix.mounts.MountTable;
-import io.regionfs.posix.processes.ServiceNotification;
-import io.regionfs.store.LentMemoryOptions;
-import io.regionfs.store.checkpoint.Checkpoint;
-import io.regionfs.store.checkpoint.CheckpointHeader;
-import io.regionfs.store.files.MemoryDirectory;
+import io.regionfs.memory.store.LentMemoryOptions;
+import io.regionfs.memory.store.files.MemoryDirectory;
+import io.regionfs.memory.store.image.Checkpoint;
+import io.regionfs.memory.store.image.CheckpointHeader;
 import java.io.IOException;
 import java.nio.channels.ClosedByInterruptException;
 import java.nio.file.Files;

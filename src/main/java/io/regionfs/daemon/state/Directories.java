@@ -1,9 +1,9 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.posix.UserLabel;
-import io.regionfs.posix.mounts.MountTable;
-import io.regionfs.posix.processes.Processes;
+import io.regionfs.base.posix.UserLabel;
+import io.regionfs.base.posix.mounts.MountTable;
+import io.regionfs.base.posix.processes.Processes;
+import io.regionfs.daemon.admin.CommandException;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -1,9 +1,9 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.base.posix.LibC;
 import io.regionfs.client.Lifetimes;
-import io.regionfs.metaserver.raft.LogDirectory;
-import io.regionfs.posix.LibC;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.metadata.server.raft.LogDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.admin.CommandException;
 import io.regionfs.client.Addresses;
+import io.regionfs.daemon.admin.CommandException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,6 +1,6 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.daemon.admin.CommandException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;

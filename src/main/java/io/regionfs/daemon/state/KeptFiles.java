@@ -1,7 +1,7 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.model.Counts;
-import io.regionfs.model.Sizes;
+import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.Sizes;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,17 +1,17 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.base.model.Sizes;
+import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.memory.SpareMemory;
+import io.regionfs.base.posix.mounts.HugePages;
+import io.regionfs.base.restart.MountRecords;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.options.HugePageUse;
 import io.regionfs.daemon.options.NodeOptions;
-import io.regionfs.model.Sizes;
-import io.regionfs.posix.ShellWords;
-import io.regionfs.posix.memory.SpareMemory;
-import io.regionfs.posix.mounts.HugePages;
-import io.regionfs.restart.MountRecords;
-import io.regionfs.store.LentMemoryOptions;
-import io.regionfs.store.files.MemoryDirectory;
-import io.regionfs.store.keys.MappingBudget;
-import io.regionfs.verbs.DeviceLimits;
+import io.regionfs.memory.store.LentMemoryOptions;
+import io.regionfs.memory.store.files.MemoryDirectory;
+import io.regionfs.memory.store.keys.MappingBudget;
+import io.regionfs.net.verbs.DeviceLimits;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

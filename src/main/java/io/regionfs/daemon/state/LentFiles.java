@@ -1,9 +1,9 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.data.Slot;
-import io.regionfs.model.Counts;
-import io.regionfs.posix.mounts.OwnTmpfs;
-import io.regionfs.store.files.MemoryDirectory;
+import io.regionfs.base.model.Counts;
+import io.regionfs.base.posix.mounts.OwnTmpfs;
+import io.regionfs.memory.Slot;
+import io.regionfs.memory.store.files.MemoryDirectory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;

@@ -1,10 +1,10 @@
 package io.regionfs.daemon.state;
 
+import io.regionfs.base.model.UserInput;
+import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.Users;
+import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.daemon.options.NodeOptions;
-import io.regionfs.model.UserInput;
-import io.regionfs.posix.ShellWords;
-import io.regionfs.posix.Users;
-import io.regionfs.posix.processes.Processes;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

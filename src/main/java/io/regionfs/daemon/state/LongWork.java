@@ -1,7 +1,7 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.posix.DurableFiles;
-import io.regionfs.posix.processes.Processes;
+import io.regionfs.base.posix.DurableFiles;
+import io.regionfs.base.posix.processes.Processes;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -1,7 +1,7 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.posix.mounts.MountTable;
-import io.regionfs.store.files.MemoryDirectory;
+import io.regionfs.base.posix.mounts.MountTable;
+import io.regionfs.memory.store.files.MemoryDirectory;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;

@@ -1,9 +1,9 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.model.Sizes;
-import io.regionfs.posix.memory.MemoryGroup;
-import io.regionfs.posix.memory.MemoryInfo;
+import io.regionfs.base.model.Sizes;
+import io.regionfs.base.posix.memory.MemoryGroup;
+import io.regionfs.base.posix.memory.MemoryInfo;
+import io.regionfs.daemon.admin.CommandException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

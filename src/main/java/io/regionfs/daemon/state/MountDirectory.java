@@ -1,8 +1,8 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.posix.ShellWords;
-import io.regionfs.posix.mounts.MountTable;
+import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.mounts.MountTable;
+import io.regionfs.daemon.admin.CommandException;
 import java.io.IOException;
 import java.nio.file.AccessMode;
 import java.nio.file.Files;

@@ -1,13 +1,13 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ControlClient;
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.Deployment;
-import io.regionfs.admin.NodeIdentity;
-import io.regionfs.posix.mounts.MountTable;
-import io.regionfs.posix.processes.Processes;
-import io.regionfs.restart.KeptConnection;
+import io.regionfs.base.posix.mounts.MountTable;
+import io.regionfs.base.posix.processes.Processes;
+import io.regionfs.base.restart.KeptConnection;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ControlClient;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.admin.Deployment;
+import io.regionfs.daemon.admin.NodeIdentity;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

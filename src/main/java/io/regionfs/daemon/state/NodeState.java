@@ -1,9 +1,9 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.Program;
+import io.regionfs.base.posix.ShellWords;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.Program;
 import io.regionfs.daemon.options.NodeOptions;
-import io.regionfs.posix.ShellWords;
 import io.regionfs.proto.ProcessSite;
 import java.io.IOException;
 import java.nio.file.Files;

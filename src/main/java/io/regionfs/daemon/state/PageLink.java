@@ -1,7 +1,7 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.monitor.PageToken;
-import io.regionfs.posix.processes.PrivateFiles;
+import io.regionfs.base.posix.processes.PrivateFiles;
+import io.regionfs.daemon.monitor.PageToken;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;

@@ -1,12 +1,12 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.posix.KernelPage;
-import io.regionfs.store.keys.MappingBudget;
-import io.regionfs.verbs.DeviceLimits;
-import io.regionfs.verbs.LockedMemory;
-import io.regionfs.verbs.device.MemoryLock;
-import io.regionfs.verbs.disni.FabricRequest;
-import io.regionfs.verbs.disni.Pinning;
+import io.regionfs.base.posix.KernelPage;
+import io.regionfs.memory.store.keys.MappingBudget;
+import io.regionfs.net.verbs.DeviceLimits;
+import io.regionfs.net.verbs.LockedMemory;
+import io.regionfs.net.verbs.device.MemoryLock;
+import io.regionfs.net.verbs.disni.FabricRequest;
+import io.regionfs.net.verbs.disni.Pinning;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 

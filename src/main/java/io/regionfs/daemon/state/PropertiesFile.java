@@ -1,6 +1,6 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.posix.DurableFiles;
+import io.regionfs.base.posix.DurableFiles;
 import java.io.IOException;
 import java.io.StringReader;
 import java.io.StringWriter;

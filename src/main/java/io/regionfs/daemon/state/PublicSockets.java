@@ -1,6 +1,6 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.posix.mounts.MountTable;
+import io.regionfs.base.posix.mounts.MountTable;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;

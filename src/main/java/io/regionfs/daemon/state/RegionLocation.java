@@ -1,8 +1,8 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.posix.mounts.MountTable;
-import io.regionfs.posix.mounts.OwnTmpfs;
-import io.regionfs.store.files.MemoryDirectory;
+import io.regionfs.base.posix.mounts.MountTable;
+import io.regionfs.base.posix.mounts.OwnTmpfs;
+import io.regionfs.memory.store.files.MemoryDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

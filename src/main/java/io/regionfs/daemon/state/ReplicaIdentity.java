@@ -1,8 +1,8 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.metaserver.raft.LogDirectory;
-import io.regionfs.model.SocketName;
+import io.regionfs.base.model.SocketName;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.metadata.server.raft.LogDirectory;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;

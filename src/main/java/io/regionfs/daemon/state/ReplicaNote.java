@@ -1,8 +1,8 @@
 package io.regionfs.daemon.state;
 
+import io.regionfs.base.posix.DurableFiles;
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.options.NodeOptions;
-import io.regionfs.posix.DurableFiles;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;

@@ -1,9 +1,9 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.admin.ControlClient;
-import io.regionfs.posix.mounts.MountTable;
-import io.regionfs.posix.processes.Processes;
+import io.regionfs.base.posix.mounts.MountTable;
+import io.regionfs.base.posix.processes.Processes;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.ControlClient;
 import java.io.IOException;
 import java.io.Reader;
 import java.io.Writer;
@@ -101,7 +101,7 @@ public final class RunningMounts {
     return resolve(Long.toHexString(hash.getValue()) + ".sock");
   }
 
-  /** The file of the {@link io.regionfs.restart.WatchdogNote} of this mount point. */
+  /** The file of the {@link io.regionfs.base.restart.WatchdogNote} of this mount point. */
   public Path watchdogNote(Path mountPoint) {
     return resolve(Directories.nameOf(mountPoint) + ".holder");
   }

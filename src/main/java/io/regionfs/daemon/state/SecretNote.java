@@ -1,6 +1,6 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.posix.DurableFiles;
+import io.regionfs.base.posix.DurableFiles;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

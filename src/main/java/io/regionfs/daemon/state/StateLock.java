@@ -1,8 +1,8 @@
 package io.regionfs.daemon.state;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.admin.CommandException;
-import io.regionfs.metaserver.raft.LogDirectory;
+import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.metadata.server.raft.LogDirectory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

@@ -1,8 +1,8 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.posix.FilesAt;
-import io.regionfs.posix.LibC;
-import io.regionfs.store.files.MemoryDirectory;
+import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.LibC;
+import io.regionfs.memory.store.files.MemoryDirectory;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;

@@ -1,8 +1,8 @@
 package io.regionfs.fs.inodes;
 
-import io.regionfs.meta.Relatime;
-import io.regionfs.model.Attributes;
-import io.regionfs.threads.Environment;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.threads.Environment;
+import io.regionfs.metadata.Relatime;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.function.BiConsumer;

@@ -1,15 +1,16 @@
 package io.regionfs.fs.inodes;
 
-import io.regionfs.data.Regions;
-import io.regionfs.meta.Lock;
-import io.regionfs.meta.Messages;
-import io.regionfs.meta.Metadata;
-import io.regionfs.meta.VersionGate;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.threads.Environment;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.StaleLayoutException;
+import io.regionfs.base.threads.Environment;
+import io.regionfs.memory.Regions;
+import io.regionfs.metadata.Lock;
+import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.Metadata;
+import io.regionfs.metadata.VersionGate;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 

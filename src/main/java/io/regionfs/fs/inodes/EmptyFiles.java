@@ -1,11 +1,11 @@
 package io.regionfs.fs.inodes;
 
-import io.regionfs.data.Region;
-import io.regionfs.data.Regions;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FileType;
-import io.regionfs.model.FsException;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FileType;
+import io.regionfs.base.model.FsException;
+import io.regionfs.memory.Region;
+import io.regionfs.memory.Regions;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

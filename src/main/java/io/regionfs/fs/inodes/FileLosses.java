@@ -1,12 +1,12 @@
 package io.regionfs.fs.inodes;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.meta.LossMark;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.posix.KernelPage;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.posix.KernelPage;
+import io.regionfs.metadata.LossMark;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;

@@ -1,9 +1,9 @@
 package io.regionfs.fs.inodes;
 
-import io.regionfs.data.Region;
-import io.regionfs.data.Regions;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.RegionStat;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.RegionStat;
+import io.regionfs.memory.Region;
+import io.regionfs.memory.Regions;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 

@@ -1,11 +1,11 @@
 package io.regionfs.fs.inodes;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.posix.processes.Inspections;
-import io.regionfs.posix.processes.Processes;
-import io.regionfs.threads.Environment;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.posix.processes.Inspections;
+import io.regionfs.base.posix.processes.Processes;
+import io.regionfs.base.threads.Environment;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashSet;

@@ -1,10 +1,10 @@
 package io.regionfs.fs.inodes;
 
-import io.regionfs.meta.LossMark;
-import io.regionfs.meta.Metadata;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.metadata.LossMark;
+import io.regionfs.metadata.Metadata;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;

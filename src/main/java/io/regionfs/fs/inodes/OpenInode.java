@@ -1,21 +1,21 @@
 package io.regionfs.fs.inodes;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.data.BackingFile;
-import io.regionfs.data.Region;
-import io.regionfs.data.Regions;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Block;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.threads.Environment;
 import io.regionfs.fs.pages.InodePages;
 import io.regionfs.fs.pages.TwinEvictor;
-import io.regionfs.meta.Holding;
-import io.regionfs.meta.Metadata;
-import io.regionfs.meta.Metadata.Closing;
-import io.regionfs.meta.Metadata.Removal;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Block;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.threads.Environment;
+import io.regionfs.memory.BackingFile;
+import io.regionfs.memory.Region;
+import io.regionfs.memory.Regions;
+import io.regionfs.metadata.Holding;
+import io.regionfs.metadata.Metadata;
+import io.regionfs.metadata.Metadata.Closing;
+import io.regionfs.metadata.Metadata.Removal;
 import java.time.Instant;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -120,14 +120,7 @@ public final class OpenInode {
     this.copyUps = copyUps;
     this.region =
         new OpenRegion(
-            environment,
-            id,
-            metadata,
-            regions,
-            policy,
-            copyUps,
-            lock.newCondition(),
-            this::regionIfWritten);
+            environment, id, metadata, regions, policy, copyUps, lock.newCondition(), this::regionIfWritten);
     this.atService = new ServiceOpenState(id, metadata, region, privileges, ending);
   }
 

@@ -1,18 +1,18 @@
 package io.regionfs.fs.inodes;
 
-import io.regionfs.data.BackingFile;
-import io.regionfs.data.ConfirmedLayout;
-import io.regionfs.data.Region;
-import io.regionfs.data.Regions;
-import io.regionfs.meta.Metadata;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Layout;
-import io.regionfs.model.RegionStat;
-import io.regionfs.model.Seal;
-import io.regionfs.threads.Environment;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Layout;
+import io.regionfs.base.model.RegionStat;
+import io.regionfs.base.model.Seal;
+import io.regionfs.base.threads.Environment;
+import io.regionfs.memory.BackingFile;
+import io.regionfs.memory.ConfirmedLayout;
+import io.regionfs.memory.Region;
+import io.regionfs.memory.Regions;
+import io.regionfs.metadata.Metadata;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.TimeUnit;
@@ -409,8 +409,7 @@ final class OpenRegion {
     Attributes known = sealed;
     if (known != null && mayBeCopied()) {
       var file = new UnchangedRegion.File(present, () -> metadata.leasedNanos(id));
-      var ofOrigin =
-          new UnchangedRegion(environment, regions, known, regions.openSealed(known), file);
+      var ofOrigin = new UnchangedRegion(environment, regions, known, regions.openSealed(known), file);
       unchanged = ofOrigin;
       attached(ofOrigin);
       return;

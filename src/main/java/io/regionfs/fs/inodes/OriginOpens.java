@@ -1,11 +1,12 @@
 package io.regionfs.fs.inodes;
 
-import io.regionfs.data.Region;
-import io.regionfs.meta.Metadata;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.threads.Environment;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.threads.Environment;
+import io.regionfs.memory.Region;
+import io.regionfs.metadata.Metadata;
 import java.time.Duration;
 
 /**

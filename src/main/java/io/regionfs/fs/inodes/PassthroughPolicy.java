@@ -1,11 +1,11 @@
 package io.regionfs.fs.inodes;
 
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.NodeId;
+import io.regionfs.base.posix.Descriptors;
+import io.regionfs.base.threads.Environment;
 import io.regionfs.fs.options.FsOptions;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.NodeId;
-import io.regionfs.posix.Descriptors;
-import io.regionfs.threads.Environment;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;

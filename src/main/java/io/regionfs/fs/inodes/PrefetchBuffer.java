@@ -1,12 +1,12 @@
 package io.regionfs.fs.inodes;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.BoundedMap;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.threads.Environment;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.BoundedMap;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.threads.Environment;
 import java.time.Duration;
 import java.util.BitSet;
 import java.util.LinkedHashMap;

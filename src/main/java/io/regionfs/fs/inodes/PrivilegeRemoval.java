@@ -1,12 +1,12 @@
 package io.regionfs.fs.inodes;
 
-import io.regionfs.meta.Metadata;
-import io.regionfs.model.AttributeChange;
-import io.regionfs.model.AttributeChange.Kill;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Caller;
-import io.regionfs.model.FileType;
-import io.regionfs.model.InodeId;
+import io.regionfs.base.model.AttributeChange;
+import io.regionfs.base.model.AttributeChange.Kill;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Caller;
+import io.regionfs.base.model.FileType;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.metadata.Metadata;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -1,9 +1,9 @@
 package io.regionfs.fs.inodes;
 
-import io.regionfs.meta.Metadata;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.threads.Environment;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.threads.Environment;
+import io.regionfs.metadata.Metadata;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicReference;
 

@@ -1,10 +1,10 @@
 package io.regionfs.fs.inodes;
 
-import io.regionfs.meta.Requester;
-import io.regionfs.model.Caller;
-import io.regionfs.model.Credentials;
-import io.regionfs.model.ProtectedInode;
-import io.regionfs.posix.processes.ThreadCredentials;
+import io.regionfs.base.model.Caller;
+import io.regionfs.base.model.Credentials;
+import io.regionfs.base.model.ProtectedInode;
+import io.regionfs.base.posix.processes.ThreadCredentials;
+import io.regionfs.metadata.Requester;
 import org.jspecify.annotations.Nullable;
 
 /** A program of this host that waits for the answer to a request. */

@@ -1,16 +1,16 @@
 package io.regionfs.fs.inodes;
 
-import io.regionfs.meta.Holding;
-import io.regionfs.meta.Metadata;
-import io.regionfs.meta.Metadata.Closed;
-import io.regionfs.meta.Metadata.Closing;
-import io.regionfs.meta.Metadata.Removal;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FileType;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.RegionStat;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FileType;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.RegionStat;
+import io.regionfs.metadata.Holding;
+import io.regionfs.metadata.Metadata;
+import io.regionfs.metadata.Metadata.Closed;
+import io.regionfs.metadata.Metadata.Closing;
+import io.regionfs.metadata.Metadata.Removal;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;

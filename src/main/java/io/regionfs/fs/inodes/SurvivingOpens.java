@@ -1,10 +1,10 @@
 package io.regionfs.fs.inodes;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.data.Regions;
-import io.regionfs.model.InodeId;
-import io.regionfs.threads.Environment;
-import io.regionfs.threads.Workers;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.threads.Environment;
+import io.regionfs.base.threads.Workers;
+import io.regionfs.memory.Regions;
 import java.time.Duration;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.Lock;

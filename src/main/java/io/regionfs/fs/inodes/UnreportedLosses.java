@@ -2,10 +2,10 @@ package io.regionfs.fs.inodes;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.regionfs.meta.Metadata;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.metadata.Metadata;
 import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

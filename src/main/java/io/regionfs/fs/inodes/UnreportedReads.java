@@ -1,13 +1,13 @@
 package io.regionfs.fs.inodes;
 
-import io.regionfs.meta.Metadata;
-import io.regionfs.meta.Metadata.Read;
-import io.regionfs.meta.Relatime;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.threads.Environment;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.threads.Environment;
+import io.regionfs.metadata.Metadata;
+import io.regionfs.metadata.Metadata.Read;
+import io.regionfs.metadata.Relatime;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;

@@ -1,6 +1,6 @@
 package io.regionfs.fs.options;
 
-import io.regionfs.model.UserInput;
+import io.regionfs.base.model.UserInput;
 import java.util.Locale;
 
 /** When the pages that the kernel keeps for mappings are brought up to date. */

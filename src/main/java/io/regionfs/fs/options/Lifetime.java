@@ -1,6 +1,6 @@
 package io.regionfs.fs.options;
 
-import io.regionfs.model.UserInput;
+import io.regionfs.base.model.UserInput;
 import java.util.Locale;
 
 /** How long a file lives. */

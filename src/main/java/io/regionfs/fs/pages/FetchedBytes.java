@@ -1,8 +1,8 @@
 package io.regionfs.fs.pages;
 
-import io.regionfs.data.ReadSink;
-import io.regionfs.data.Region;
-import io.regionfs.data.TransferBuffer;
+import io.regionfs.memory.ReadSink;
+import io.regionfs.memory.Region;
+import io.regionfs.memory.TransferBuffer;
 
 /** The bytes for one READ of pages, if they were fetched before it came. */
 @FunctionalInterface

@@ -1,11 +1,11 @@
 package io.regionfs.fs.pages;
 
-import io.regionfs.data.Changes.Range;
-import io.regionfs.data.PageDigest;
-import io.regionfs.data.Region;
-import io.regionfs.data.TransferBuffer;
-import io.regionfs.model.ExtentSet;
-import io.regionfs.posix.KernelPage;
+import io.regionfs.base.model.ExtentSet;
+import io.regionfs.base.posix.KernelPage;
+import io.regionfs.memory.Changes.Range;
+import io.regionfs.memory.PageDigest;
+import io.regionfs.memory.Region;
+import io.regionfs.memory.TransferBuffer;
 import java.util.BitSet;
 import java.util.List;
 import java.util.function.IntFunction;

@@ -1,7 +1,7 @@
 package io.regionfs.fs.pages;
 
-import io.regionfs.data.ChangedBytes;
-import io.regionfs.posix.Memory;
+import io.regionfs.base.posix.Memory;
+import io.regionfs.memory.ChangedBytes;
 import java.util.BitSet;
 
 /** Collects exactly the bytes in which some pages differ from their twins. For one thread. */

@@ -1,8 +1,8 @@
 package io.regionfs.fs.pages;
 
-import io.regionfs.data.Changes.Range;
-import io.regionfs.data.ReadSink;
-import io.regionfs.model.InodeId;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.memory.Changes.Range;
+import io.regionfs.memory.ReadSink;
 import java.util.List;
 import java.util.Set;
 
@@ -47,8 +47,8 @@ public interface PageDropper {
    * must follow some time.
    *
    * @return false if the kernel cannot be made to do that
-   * @throws io.regionfs.model.FsException EINTR; ENOSPC or EIO if a write-back has failed, which
-   *     the kernel then no longer reports to close(2)
+   * @throws io.regionfs.base.model.FsException EINTR; ENOSPC or EIO if a write-back has failed,
+   *     which the kernel then no longer reports to close(2)
    */
   default boolean tryWriteBack(InodeId inode) {
     return false;

@@ -1,10 +1,10 @@
 package io.regionfs.fs.pages;
 
-import io.regionfs.posix.KernelPage;
-import io.regionfs.posix.LibC;
-import io.regionfs.posix.memory.AddressSpace;
-import io.regionfs.posix.mounts.HugePages;
-import io.regionfs.restart.TwinFile;
+import io.regionfs.base.posix.KernelPage;
+import io.regionfs.base.posix.LibC;
+import io.regionfs.base.posix.memory.AddressSpace;
+import io.regionfs.base.posix.mounts.HugePages;
+import io.regionfs.base.restart.TwinFile;
 import java.io.IOException;
 import java.util.BitSet;
 import org.jspecify.annotations.Nullable;

@@ -1,11 +1,11 @@
 package io.regionfs.fs.pages;
 
-import io.regionfs.data.Changes;
-import io.regionfs.data.Changes.Range;
-import io.regionfs.data.Region;
-import io.regionfs.data.TransferBuffer;
-import io.regionfs.model.ExtentSet;
-import io.regionfs.model.RegionStat;
+import io.regionfs.base.model.ExtentSet;
+import io.regionfs.base.model.RegionStat;
+import io.regionfs.memory.Changes;
+import io.regionfs.memory.Changes.Range;
+import io.regionfs.memory.Region;
+import io.regionfs.memory.TransferBuffer;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.BooleanSupplier;

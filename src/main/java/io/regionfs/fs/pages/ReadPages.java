@@ -1,6 +1,6 @@
 package io.regionfs.fs.pages;
 
-import io.regionfs.data.PageDigest;
+import io.regionfs.memory.PageDigest;
 import java.util.Arrays;
 import java.util.Iterator;
 import java.util.Map;

@@ -1,11 +1,11 @@
 package io.regionfs.fs.pages;
 
-import io.regionfs.model.InodeId;
-import io.regionfs.posix.KernelPage;
-import io.regionfs.posix.memory.MemoryWatch;
-import io.regionfs.restart.TwinFile;
-import io.regionfs.threads.Environment;
-import io.regionfs.threads.Workers;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.posix.KernelPage;
+import io.regionfs.base.posix.memory.MemoryWatch;
+import io.regionfs.base.restart.TwinFile;
+import io.regionfs.base.threads.Environment;
+import io.regionfs.base.threads.Workers;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.time.Duration;

@@ -1,9 +1,9 @@
 package io.regionfs.fs.pages;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.posix.KernelPage;
-import io.regionfs.posix.memory.AddressSpace;
-import io.regionfs.restart.TwinFile;
+import io.regionfs.base.posix.KernelPage;
+import io.regionfs.base.posix.memory.AddressSpace;
+import io.regionfs.base.restart.TwinFile;
 import java.io.IOException;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;

@@ -1,8 +1,8 @@
 package io.regionfs.fs.pages;
 
-import io.regionfs.data.Changes.Range;
-import io.regionfs.model.ExtentSet;
-import io.regionfs.posix.KernelPage;
+import io.regionfs.base.model.ExtentSet;
+import io.regionfs.base.posix.KernelPage;
+import io.regionfs.memory.Changes.Range;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.LinkedHashMap;

@@ -1,9 +1,9 @@
 package io.regionfs.fs.xattrs;
 
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FileType;
-import io.regionfs.model.FsException;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FileType;
+import io.regionfs.base.model.FsException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

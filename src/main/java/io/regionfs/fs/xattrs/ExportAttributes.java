@@ -1,18 +1,18 @@
 package io.regionfs.fs.xattrs;
 
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Caller;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.Exporter;
+import io.regionfs.base.model.FileType;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.NodeId;
+import io.regionfs.base.model.UserInput;
 import io.regionfs.fs.inodes.ExportedFiles;
 import io.regionfs.fs.options.Lifetime;
-import io.regionfs.meta.Export;
-import io.regionfs.meta.Metadata;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Caller;
-import io.regionfs.model.Errno;
-import io.regionfs.model.Exporter;
-import io.regionfs.model.FileType;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.NodeId;
-import io.regionfs.model.UserInput;
+import io.regionfs.metadata.Export;
+import io.regionfs.metadata.Metadata;
 import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 

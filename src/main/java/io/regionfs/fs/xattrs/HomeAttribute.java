@@ -1,16 +1,16 @@
 package io.regionfs.fs.xattrs;
 
-import io.regionfs.data.Regions;
-import io.regionfs.meta.ClusterNode;
-import io.regionfs.meta.Metadata;
-import io.regionfs.model.AbsentHolderException;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FileType;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.NodeId;
-import io.regionfs.model.UserInput;
+import io.regionfs.base.model.AbsentHolderException;
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FileType;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.NodeId;
+import io.regionfs.base.model.UserInput;
+import io.regionfs.memory.Regions;
+import io.regionfs.metadata.ClusterNode;
+import io.regionfs.metadata.Metadata;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;

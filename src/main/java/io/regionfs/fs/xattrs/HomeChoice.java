@@ -1,14 +1,14 @@
 package io.regionfs.fs.xattrs;
 
-import io.regionfs.data.HostSurvey;
-import io.regionfs.data.Regions;
-import io.regionfs.meta.ClusterNode;
-import io.regionfs.meta.Metadata;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.NodeId;
-import io.regionfs.placement.Placer;
-import io.regionfs.threads.Environment;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.NodeId;
+import io.regionfs.base.threads.Environment;
+import io.regionfs.memory.HostSurvey;
+import io.regionfs.memory.Regions;
+import io.regionfs.memory.placement.Placer;
+import io.regionfs.metadata.ClusterNode;
+import io.regionfs.metadata.Metadata;
 import java.util.ArrayList;
 import java.util.List;
 

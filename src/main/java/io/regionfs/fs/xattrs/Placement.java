@@ -1,12 +1,12 @@
 package io.regionfs.fs.xattrs;
 
-import io.regionfs.meta.Metadata;
-import io.regionfs.meta.NewInode;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Layout;
-import io.regionfs.model.NodeId;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Layout;
+import io.regionfs.base.model.NodeId;
+import io.regionfs.metadata.Metadata;
+import io.regionfs.metadata.NewInode;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,15 +1,15 @@
 package io.regionfs.fs.xattrs;
 
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Seal;
+import io.regionfs.base.model.UserInput;
+import io.regionfs.base.threads.Backoff;
+import io.regionfs.base.threads.Environment;
 import io.regionfs.fs.inodes.DeferredCloses;
 import io.regionfs.fs.inodes.OpenInode;
-import io.regionfs.meta.Metadata;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Seal;
-import io.regionfs.model.UserInput;
-import io.regionfs.threads.Backoff;
-import io.regionfs.threads.Environment;
+import io.regionfs.metadata.Metadata;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.TimeUnit;
 

@@ -1,8 +1,8 @@
 package io.regionfs.fs.xattrs;
 
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.UserInput;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.UserInput;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 

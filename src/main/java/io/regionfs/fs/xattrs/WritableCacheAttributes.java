@@ -1,13 +1,13 @@
 package io.regionfs.fs.xattrs;
 
-import io.regionfs.meta.Messages;
-import io.regionfs.meta.Metadata;
-import io.regionfs.model.Caller;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
-import io.regionfs.model.NewNamesPage;
+import io.regionfs.base.model.Caller;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
+import io.regionfs.base.model.NewNamesPage;
+import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.Metadata;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.List;

@@ -2,7 +2,7 @@ package io.regionfs.cli.bench;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.admin.Json;
+import io.regionfs.daemon.admin.Json;
 import io.regionfs.testing.cluster.Shell;
 import java.nio.file.Path;
 import java.util.List;

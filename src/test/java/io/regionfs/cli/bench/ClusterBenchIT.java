@@ -2,7 +2,7 @@ package io.regionfs.cli.bench;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.admin.Json;
+import io.regionfs.daemon.admin.Json;
 import io.regionfs.testing.cluster.ClusterFixture;
 import io.regionfs.testing.cluster.FabricUnderTest;
 import io.regionfs.testing.cluster.Shell;

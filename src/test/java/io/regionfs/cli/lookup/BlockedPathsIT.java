@@ -2,7 +2,7 @@ package io.regionfs.cli.lookup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.admin.Json;
+import io.regionfs.daemon.admin.Json;
 import io.regionfs.testing.Polling;
 import io.regionfs.testing.cluster.SharedCluster;
 import io.regionfs.testing.cluster.Shell;

@@ -2,7 +2,7 @@ package io.regionfs.cli.lookup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.posix.mounts.MountTable;
+import io.regionfs.base.posix.mounts.MountTable;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.params.ParameterizedTest;

@@ -4,8 +4,8 @@ import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.regionfs.admin.Json;
 import io.regionfs.cli.process.BackgroundProcess;
+import io.regionfs.daemon.admin.Json;
 import io.regionfs.testing.Polling;
 import io.regionfs.testing.cluster.ClusterFixture;
 import io.regionfs.testing.cluster.FabricUnderTest;

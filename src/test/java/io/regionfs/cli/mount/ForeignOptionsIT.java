@@ -3,7 +3,7 @@ package io.regionfs.cli.mount;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.regionfs.posix.processes.Processes;
+import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.testing.cluster.ClusterFixture;
 import io.regionfs.testing.cluster.FabricUnderTest;
 import io.regionfs.testing.cluster.Shell;

@@ -3,12 +3,12 @@ package io.regionfs.cli.options;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.admin.HostMessages;
-import io.regionfs.auth.Secrets;
-import io.regionfs.verbs.device.DeviceName;
-import io.regionfs.verbs.disni.FabricRequest;
-import io.regionfs.verbs.disni.FabricRequest.Wish;
-import io.regionfs.verbs.disni.Pinning;
+import io.regionfs.daemon.admin.HostMessages;
+import io.regionfs.net.auth.Secrets;
+import io.regionfs.net.verbs.device.DeviceName;
+import io.regionfs.net.verbs.disni.FabricRequest;
+import io.regionfs.net.verbs.disni.FabricRequest.Wish;
+import io.regionfs.net.verbs.disni.Pinning;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -2,7 +2,7 @@ package io.regionfs.cli.output;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.admin.Json;
+import io.regionfs.daemon.admin.Json;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Path;

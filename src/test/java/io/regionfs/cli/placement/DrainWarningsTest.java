@@ -2,7 +2,7 @@ package io.regionfs.cli.placement;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.admin.NodeStatus;
+import io.regionfs.daemon.admin.NodeStatus;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 

@@ -3,12 +3,12 @@ package io.regionfs.cli.status;
 import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.admin.ControlClient;
-import io.regionfs.admin.ControlCommand;
-import io.regionfs.admin.HostMessages;
-import io.regionfs.admin.Json;
-import io.regionfs.admin.QuotaMessages;
-import io.regionfs.auth.SecretFile;
+import io.regionfs.daemon.admin.ControlClient;
+import io.regionfs.daemon.admin.ControlCommand;
+import io.regionfs.daemon.admin.HostMessages;
+import io.regionfs.daemon.admin.Json;
+import io.regionfs.daemon.admin.QuotaMessages;
+import io.regionfs.net.auth.SecretFile;
 import io.regionfs.testing.cluster.ClusterFixture;
 import io.regionfs.testing.cluster.JsonFields;
 import java.nio.file.Files;

@@ -2,10 +2,10 @@ package io.regionfs.cli.status;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.admin.HostMessages;
-import io.regionfs.admin.Json;
-import io.regionfs.admin.NodeStatus;
 import io.regionfs.cli.output.Screen;
+import io.regionfs.daemon.admin.HostMessages;
+import io.regionfs.daemon.admin.Json;
+import io.regionfs.daemon.admin.NodeStatus;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.util.List;

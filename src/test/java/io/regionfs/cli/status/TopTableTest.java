@@ -3,9 +3,9 @@ package io.regionfs.cli.status;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.admin.ActivityReply;
-import io.regionfs.admin.Json;
 import io.regionfs.cli.output.Screen;
+import io.regionfs.daemon.admin.ActivityReply;
+import io.regionfs.daemon.admin.Json;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

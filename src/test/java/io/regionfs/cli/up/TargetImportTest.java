@@ -3,10 +3,10 @@ package io.regionfs.cli.up;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.archive.Progress;
-import io.regionfs.persist.DirectoryTarget;
-import io.regionfs.persist.Restore;
+import io.regionfs.copy.archive.Progress;
+import io.regionfs.copy.persist.DirectoryTarget;
+import io.regionfs.copy.persist.Restore;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.testing.cluster.Shell;
 import java.io.IOException;
 import java.nio.file.Files;

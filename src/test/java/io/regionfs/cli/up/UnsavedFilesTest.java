@@ -2,8 +2,8 @@ package io.regionfs.cli.up;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.posix.FilesAt;
-import io.regionfs.posix.NativeText;
+import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.NativeText;
 import io.regionfs.testing.Polling;
 import java.io.IOException;
 import java.nio.file.Files;

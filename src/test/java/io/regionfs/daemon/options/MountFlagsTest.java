@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import io.regionfs.fs.fuse.transport.Transport;
 import io.regionfs.fs.options.Coherence;
 import io.regionfs.fs.options.Lifetime;
-import io.regionfs.fuse.transport.Transport;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;

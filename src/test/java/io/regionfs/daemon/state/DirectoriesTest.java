@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.regionfs.posix.mounts.MountTable;
-import io.regionfs.posix.processes.Processes;
+import io.regionfs.base.posix.mounts.MountTable;
+import io.regionfs.base.posix.processes.Processes;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

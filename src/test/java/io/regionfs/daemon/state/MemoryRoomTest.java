@@ -3,7 +3,7 @@ package io.regionfs.daemon.state;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.daemon.admin.CommandException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

@@ -3,13 +3,13 @@ package io.regionfs.daemon.state;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.admin.CommandException;
+import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.options.HugePageUse;
 import io.regionfs.daemon.options.MountFlags;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.daemon.options.SecretChoice;
+import io.regionfs.net.verbs.disni.FabricRequest;
 import io.regionfs.proto.ProcessSite;
-import io.regionfs.verbs.disni.FabricRequest;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

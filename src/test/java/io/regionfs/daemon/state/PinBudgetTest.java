@@ -2,11 +2,11 @@ package io.regionfs.daemon.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.store.keys.MappingBudget;
-import io.regionfs.verbs.Atomics;
-import io.regionfs.verbs.DeviceLimits;
-import io.regionfs.verbs.device.MemoryLock;
-import io.regionfs.verbs.disni.Pinning;
+import io.regionfs.memory.store.keys.MappingBudget;
+import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.DeviceLimits;
+import io.regionfs.net.verbs.device.MemoryLock;
+import io.regionfs.net.verbs.disni.Pinning;
 import org.junit.jupiter.api.Test;
 
 class PinBudgetTest {

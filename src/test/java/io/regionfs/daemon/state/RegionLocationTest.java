@@ -3,10 +3,10 @@ package io.regionfs.daemon.state;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.regionfs.posix.LibC;
-import io.regionfs.posix.mounts.HugePages;
-import io.regionfs.posix.mounts.OwnTmpfs;
-import io.regionfs.store.files.MemoryDirectory;
+import io.regionfs.base.posix.LibC;
+import io.regionfs.base.posix.mounts.HugePages;
+import io.regionfs.base.posix.mounts.OwnTmpfs;
+import io.regionfs.memory.store.files.MemoryDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -3,8 +3,8 @@ package io.regionfs.daemon.state;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.admin.CommandException;
-import io.regionfs.posix.processes.Processes;
+import io.regionfs.base.posix.processes.Processes;
+import io.regionfs.daemon.admin.CommandException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;

@@ -2,7 +2,7 @@ package io.regionfs.daemon.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.store.files.MemoryDirectory;
+import io.regionfs.memory.store.files.MemoryDirectory;
 import io.regionfs.testing.cluster.Shell;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -6,11 +6,11 @@ import static io.regionfs.simulation.SimulatedCluster.SEED;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.base.model.Caller;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.Name;
 import io.regionfs.fs.Files;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.model.Caller;
-import io.regionfs.model.InodeId;
-import io.regionfs.model.Name;
 import io.regionfs.simulation.Network;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;

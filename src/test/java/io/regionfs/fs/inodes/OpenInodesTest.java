@@ -2,6 +2,10 @@ package io.regionfs.fs.inodes;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.threads.SystemEnvironment;
 import io.regionfs.fs.FakeRegions;
 import io.regionfs.fs.Files;
 import io.regionfs.fs.TestService;
@@ -11,10 +15,6 @@ import io.regionfs.fs.options.Coherence;
 import io.regionfs.fs.options.FsOptions;
 import io.regionfs.fs.options.Lifetime;
 import io.regionfs.fs.pages.TwinEvictor;
-import io.regionfs.model.Errno;
-import io.regionfs.model.FsException;
-import io.regionfs.model.InodeId;
-import io.regionfs.threads.SystemEnvironment;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 

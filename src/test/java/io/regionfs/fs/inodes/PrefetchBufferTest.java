@@ -2,13 +2,13 @@ package io.regionfs.fs.inodes;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.base.model.Attributes;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.threads.ManualEnvironment;
 import io.regionfs.fs.inodes.PrefetchBuffer.Listing;
 import io.regionfs.fs.inodes.PrefetchBuffer.Slot;
-import io.regionfs.meta.Messages;
-import io.regionfs.model.Attributes;
-import io.regionfs.model.InodeId;
+import io.regionfs.metadata.Messages;
 import io.regionfs.proto.FileType;
-import io.regionfs.threads.ManualEnvironment;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;

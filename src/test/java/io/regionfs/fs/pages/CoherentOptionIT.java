@@ -5,8 +5,8 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.posix.HostFeature;
-import io.regionfs.posix.HostFeatures;
+import io.regionfs.base.posix.HostFeature;
+import io.regionfs.base.posix.HostFeatures;
 import io.regionfs.testing.Polling;
 import io.regionfs.testing.cluster.ClusterFixture;
 import io.regionfs.testing.cluster.FabricUnderTest;

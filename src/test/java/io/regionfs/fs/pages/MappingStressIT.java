@@ -5,7 +5,7 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.posix.LibC;
+import io.regionfs.base.posix.LibC;
 import io.regionfs.testing.Rounds;
 import io.regionfs.testing.Seeds;
 import io.regionfs.testing.cluster.ClusterFixture;

@@ -2,8 +2,8 @@ package io.regionfs.fs.pages;
 
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.regionfs.posix.HostFeature;
-import io.regionfs.posix.HostFeatures;
+import io.regionfs.base.posix.HostFeature;
+import io.regionfs.base.posix.HostFeatures;
 import io.regionfs.testing.cluster.SharedCluster;
 import io.regionfs.testing.cluster.Shell;
 import java.nio.file.Path;

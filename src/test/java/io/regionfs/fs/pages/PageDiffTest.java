@@ -2,8 +2,8 @@ package io.regionfs.fs.pages;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.data.ChangedBytes;
-import io.regionfs.posix.Memory;
+import io.regionfs.base.posix.Memory;
+import io.regionfs.memory.ChangedBytes;
 import io.regionfs.testing.Seeds;
 import java.util.Arrays;
 import java.util.BitSet;

@@ -2,9 +2,9 @@ package io.regionfs.fs.pages;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.model.InodeId;
-import io.regionfs.posix.KernelPage;
-import io.regionfs.threads.SystemEnvironment;
+import io.regionfs.base.model.InodeId;
+import io.regionfs.base.posix.KernelPage;
+import io.regionfs.base.threads.SystemEnvironment;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 

@@ -2,10 +2,10 @@ package io.regionfs.fs.pages;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.posix.KernelPage;
-import io.regionfs.posix.Memory;
-import io.regionfs.posix.mounts.HugePages;
-import io.regionfs.restart.TwinFile;
+import io.regionfs.base.posix.KernelPage;
+import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.mounts.HugePages;
+import io.regionfs.base.restart.TwinFile;
 import io.regionfs.testing.Seeds;
 import java.io.IOException;
 import java.nio.file.Files;

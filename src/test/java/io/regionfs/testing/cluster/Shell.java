@@ -2,8 +2,8 @@ package io.regionfs.testing.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.cli.Main;
-import io.regionfs.posix.processes.Processes;
 import io.regionfs.testing.Polling;
 import io.regionfs.testing.TimedOut;
 import java.io.IOException;

@@ -3,7 +3,7 @@ package io.regionfs.testing.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.regionfs.posix.processes.Processes;
+import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.testing.Polling;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,9 +1,0 @@
-/**
- * Proofs in the private data of RDMA connection requests, for calls and for memory alike.
- *
- * <p>Invariant: a server makes a queue pair and buffers only after the client has proved itself.
- */
-@NullMarked
-package io.regionfs.auth.cm;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,141 @@
+package io.regionfs.copy.archive;
+
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.FileStat;
+import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.LibC;
+import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.SystemCallException;
+import java.io.IOException;
+import java.util.List;
+
+/**
+ * A directory as the destination of a load, a stage-in or a stage-out. No symlink below it is
+ * followed, and paths may have any length. A new file is private until it gets its {@link
+ * Attributes}. For one thread.
+ */
+public final class DirectorySink implements AutoCloseable {
+  private static final int NEW_FILE = 0600;
+
+  /** Linux has 12 bits for the major number of a device, and 20 for the minor. */
+  private static final int MAJOR_BITS = 12;
+
+  private static final int MINOR_BITS = 20;
+
+  private final int root;
+  private final Parents parents;
+  private final boolean awaitsRoom;
+  private final Progress progress;
+
+  /** A name in an open directory. The descriptor is valid until the next path is looked up. */
+  public record Place(int directory, String name) {}
+
+  DirectorySink(int root, Parents parents, boolean awaitsRoom, Progress progress) {
+    this.root = root;
+    this.parents = parents;
+    this.awaitsRoom = awaitsRoom;
+    this.progress = progress;
+  }
+
+  /**
+   * For one of several workers, on any host, that copy into the directory.
+   *
+   * @param root the directory; the caller closes it
+   * @param awaitsRoom whether a file on a full host gets the time to move to another one
+   */
+  public static DirectorySink shared(int root, boolean awaitsRoom, Progress progress) {
+    return new DirectorySink(root, new Parents(root, true), awaitsRoom, progress);
+  }
+
+  /**
+   * Where a path leads.
+   *
+   * @param makesParents false: a missing directory gives ENOENT
+   * @throws SystemCallException ENOTDIR if the path leads through a symlink or a file
+   */
+  public Place place(String path, boolean makesParents) throws SystemCallException {
+    return place(parents, path, makesParents);
+  }
+
+  private static Place place(Parents parents, String path, boolean makesParents)
+      throws SystemCallException {
+    List<String> names = FileNames.of(path);
+    Integer parent = parents.of(names, makesParents);
+    if (parent == null) {
+      throw new SystemCallException(Errno.ENOENT.code(), "No such file or directory");
+    }
+    return new Place(parent, names.isEmpty() ? "." : names.getLast());
+  }
+
+  /** Makes a file that is no directory, under a name that is free. Leaves nothing if it fails. */
+  public void make(ArchivedFile file, ArchivedFile.Contents contents, int parent, String name)
+      throws IOException {
+    switch (file.type()) {
+      case FileStat.FILE -> makeFile(file, contents, parent, name);
+      case FileStat.SYMLINK -> FilesAt.makeSymlink(file.link(), parent, name);
+      case FileStat.FIFO -> FilesAt.makeSpecial(parent, name, FileStat.FIFO | NEW_FILE, 0, 0);
+      case FileStat.CHARACTER_DEVICE, FileStat.BLOCK_DEVICE -> {
+        if (file.major() >>> MAJOR_BITS != 0 || file.minor() >>> MINOR_BITS != 0) {
+          throw new IllegalArgumentException("its device numbers are out of range");
+        }
+        FilesAt.makeSpecial(parent, name, file.type() | NEW_FILE, file.major(), file.minor());
+      }
+      default -> throw new IllegalArgumentException("members of this type are not supported");
+    }
+  }
+
+  private void makeFile(ArchivedFile file, ArchivedFile.Contents contents, int parent, String name)
+      throws IOException {
+    NewFile out = new NewFile(parent, name, awaitsRoom);
+    boolean complete = false;
+    try {
+      try (out) {
+        out.fill(contents, progress);
+      }
+      complete = true;
+    } finally {
+      if (!complete) {
+        discard(file.name(), parent, name);
+      }
+    }
+  }
+
+  /** Gives the file at a path a further name. Earlier places stay valid. */
+  public void link(String existing, int parent, String name) throws SystemCallException {
+    try (Parents own = new Parents(root)) {
+      Place from = place(own, existing, false);
+      FilesAt.link(from.directory, from.name, parent, name);
+    }
+  }
+
+  /**
+   * Removes an unfinished copy, or notes that it stays.
+   *
+   * @param path that it was to get
+   */
+  public void discard(String path, int parent, String name) {
+    try {
+      FilesAt.remove(parent, name, false);
+    } catch (SystemCallException e) {
+      if (e.errno() != Errno.ENOENT.code()) {
+        progress.problem(
+            path, "a part is left as " + NativeText.shown(name) + ": " + e.getMessage());
+      }
+    }
+  }
+
+  /** Returns when all that this host has written to the filesystem is on its disks. */
+  public void sync() throws SystemCallException {
+    int directory = FilesAt.open(root, ".", LibC.O_RDONLY | LibC.O_DIRECTORY, 0);
+    try {
+      var _ = FilesAt.checked(LibC.INSTANCE.syncfs(directory));
+    } finally {
+      LibC.INSTANCE.close(directory);
+    }
+  }
+
+  @Override
+  public void close() {
+    parents.close();
+  }
+}

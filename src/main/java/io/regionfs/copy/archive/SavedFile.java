@@ -1,0 +1,260 @@
+package io.regionfs.copy.archive;
+
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.FileStat;
+import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.FilesystemStat;
+import io.regionfs.base.posix.LibC;
+import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.PosixAcl;
+import io.regionfs.base.posix.SystemCallException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A file of a directory that is being copied. It is open until its bytes are read.
+ *
+ * @param descriptor −1 if it has no bytes
+ */
+public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
+    implements AutoCloseable {
+
+  static final String CHANGED = "it was changed while it was saved";
+
+  private static final int PERMISSIONS = 07777;
+  private static final int FLAGS = LibC.O_RDONLY | LibC.O_NONBLOCK | FilesAt.O_NOFOLLOW;
+
+  /** Smaller files are not worth the question whether they can be read directly. */
+  private static final long DIRECT_BYTES = 256 << 10;
+
+  /** Opens and describes a file. The caller closes the result. */
+  public static SavedFile open(int root, String name) throws SystemCallException {
+    return open(root, name, true);
+  }
+
+  /**
+   * @param opens false: only describes the file, without its segments
+   */
+  public static SavedFile open(int root, String name, boolean opens) throws SystemCallException {
+    try (DeepPath at = DeepPath.of(root, name)) {
+      return open(at, name, opens, false);
+    }
+  }
+
+  /**
+   * As {@link #open(int, String)}, for a copy into a cluster or out of it. Of the extended
+   * attributes it has only ACLs and {@code user.*}, without those that describe a file's place in
+   * one cluster. It has no access time.
+   */
+  public static SavedFile openPortable(int root, String name) throws SystemCallException {
+    try (DeepPath at = DeepPath.of(root, name)) {
+      return open(at, name, true, true);
+    }
+  }
+
+  private static SavedFile open(DeepPath at, String name, boolean opens, boolean portable)
+      throws SystemCallException {
+    FileStat stat = FilesAt.stat(at.directory(), at.path());
+    if (!stat.isFile() || !opens) {
+      return new SavedFile(describe(at, name, stat, List.of(), portable), stat, -1);
+    }
+
+    int descriptor = openToRead(at, stat);
+    try {
+      FileStat opened = FilesAt.stat(descriptor, "");
+      List<Segment> segments = segments(descriptor, opened);
+      return new SavedFile(describe(at, name, opened, segments, portable), opened, descriptor);
+    } catch (SystemCallException | RuntimeException e) {
+      LibC.INSTANCE.close(descriptor);
+      throw e;
+    }
+  }
+
+  /**
+   * A closed file of a mount is in memory already, so it is read past the page cache. Other
+   * filesystems may not allow that, and an open file may have changed pages there.
+   */
+  private static int openToRead(DeepPath at, FileStat stat) throws SystemCallException {
+    boolean isDirect =
+        stat.size() >= DIRECT_BYTES
+            && MountAttributes.hasVersion(at)
+            && FilesystemStat.of(at.directory()).isFuse();
+    return FilesAt.open(at.directory(), at.path(), FLAGS | (isDirect ? LibC.O_DIRECT : 0), 0);
+  }
+
+  /** With a descriptor of whatever has the name now. */
+  public SavedFile reopened(int root) throws SystemCallException {
+    try (DeepPath at = DeepPath.of(root, described.name())) {
+      return new SavedFile(described, stat, openToRead(at, stat));
+    }
+  }
+
+  /** Closes the descriptor, and returns the file without it. */
+  public SavedFile closed() {
+    close();
+    return new SavedFile(described, stat, -1);
+  }
+
+  public boolean hasVersion(String version) throws SystemCallException {
+    return version.equals(MountAttributes.version(descriptor));
+  }
+
+  private static ArchivedFile describe(
+      DeepPath at, String name, FileStat stat, List<Segment> segments, boolean portable)
+      throws SystemCallException {
+    return new ArchivedFile(
+        name,
+        stat.type(),
+        stat.mode() & PERMISSIONS,
+        stat.uid(),
+        stat.gid(),
+        stat.major(),
+        stat.minor(),
+        stat.type() == FileStat.SYMLINK ? FilesAt.readLink(at.directory(), at.path()) : "",
+        null,
+        stat.isFile() ? stat.size() : 0,
+        segments,
+        portable ? null : stat.accessed(),
+        stat.modified(),
+        portable
+            ? listedXattrs(at.directory(), at.path(), true)
+            : xattrs(at.directory(), at.path(), stat),
+        stat.isFile() && !portable
+            ? PlacementAttributes.stripesOf(at.directory(), at.path())
+            : null);
+  }
+
+  private static boolean isPortable(String attribute) {
+    return attribute.startsWith("user.")
+        ? !attribute.startsWith(PlacementAttributes.PREFIX)
+        : attribute.equals(PosixAcl.ACCESS) || attribute.equals(PosixAcl.DEFAULT);
+  }
+
+  private static Map<String, byte[]> listedXattrs(int root, String name, boolean portable)
+      throws SystemCallException {
+    Map<String, byte[]> xattrs = new TreeMap<>();
+    for (String attribute : FilesAt.xattrNames(root, name)) {
+      byte[] value =
+          portable && !isPortable(attribute) ? null : FilesAt.xattr(root, name, attribute);
+      if (value != null) {
+        switch (attribute) {
+          case PosixAcl.ACCESS -> xattrs.put(ArchivedXattrs.ACCESS_ACL, acl(value));
+          case PosixAcl.DEFAULT -> xattrs.put(ArchivedXattrs.DEFAULT_ACL, acl(value));
+          default -> xattrs.put(attribute, value);
+        }
+      }
+    }
+    return xattrs;
+  }
+
+  private static Map<String, byte[]> xattrs(int root, String name, FileStat stat)
+      throws SystemCallException {
+    Map<String, byte[]> xattrs = listedXattrs(root, name, false);
+    List<String> unlisted = new ArrayList<>(PlacementAttributes.of(stat));
+    unlisted.addAll(EvictionAttributes.of(stat));
+    for (String attribute : unlisted) {
+      byte[] value = FilesAt.xattr(root, name, attribute);
+      if (value != null) {
+        xattrs.put(attribute, value);
+      }
+    }
+    if (stat.isDirectory()) {
+      Caches.addHiddenNames(root, name, xattrs);
+    }
+    return xattrs;
+  }
+
+  private static byte[] acl(byte[] value) {
+    return AclText.of(value).getBytes(StandardCharsets.ISO_8859_1);
+  }
+
+  /** Where the file has bytes. Asks only if it takes less memory than it has bytes. */
+  private static List<Segment> segments(int descriptor, FileStat stat) {
+    List<Segment> found = new ArrayList<>();
+    long size = stat.size();
+    if (stat.allocatedBytes() >= size) {
+      return size == 0 ? found : List.of(new Segment(0, size));
+    }
+    long at = 0;
+    while (at < size) {
+      long start = LibC.INSTANCE.lseek(descriptor, at, LibC.SEEK_DATA);
+      if (start < 0 || start >= size) {
+        return LibC.errno() == Errno.ENXIO.code() || start >= size
+            ? found
+            : List.of(new Segment(0, size)); // the filesystem does not tell
+      }
+      long end = LibC.INSTANCE.lseek(descriptor, start, LibC.SEEK_HOLE);
+      end = end < 0 ? size : Math.min(end, size);
+      found.add(new Segment(start, end - start));
+      at = end;
+    }
+    return found;
+  }
+
+  /**
+   * Reads bytes.
+   *
+   * @return fewer if the file has become shorter
+   */
+  public byte[] read(long offset, int length) throws SystemCallException {
+    long buffer = Memory.allocate(Math.max(1, length));
+    try {
+      byte[] bytes = new byte[read(buffer, length, offset)];
+      Memory.get(buffer, bytes, 0, bytes.length);
+      return bytes;
+    } finally {
+      Memory.free(buffer);
+    }
+  }
+
+  /** Fills the buffer, unless the file ends before. */
+  @CanIgnoreReturnValue
+  public ByteBuffer read(ByteBuffer into, long offset) throws SystemCallException {
+    if (into.isDirect()) {
+      int at = into.position();
+      into.position(at + read(Memory.addressOf(into) + at, into.remaining(), offset));
+    } else {
+      into.put(read(offset, into.remaining()));
+    }
+    return into;
+  }
+
+  private int read(long address, int length, long offset) throws SystemCallException {
+    int done = 0;
+    while (done < length) {
+      long read = LibC.INSTANCE.pread(descriptor, address + done, length - done, offset + done);
+      if (read < 0) {
+        throw FilesAt.failure();
+      }
+      if (read == 0) {
+        break;
+      }
+      done += (int) read;
+    }
+    return done;
+  }
+
+  /** How the file has changed since it was opened; null: it has not. */
+  public @Nullable String change() {
+    try {
+      FileStat now = FilesAt.stat(descriptor, "");
+      boolean same = now.size() == stat.size() && now.modified().equals(stat.modified());
+      return same ? null : CHANGED;
+    } catch (SystemCallException e) {
+      return e.getMessage();
+    }
+  }
+
+  @Override
+  public void close() {
+    if (descriptor >= 0) {
+      LibC.INSTANCE.close(descriptor);
+    }
+  }
+}

@@ -1,0 +1,48 @@
+package io.regionfs.copy.archive.copy;
+
+import io.regionfs.base.posix.FileStat;
+import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.SystemCallException;
+import io.regionfs.copy.archive.DirectorySink;
+import io.regionfs.copy.archive.FileIdentity;
+import java.util.HashMap;
+import java.util.Map;
+
+/** The finished copies of files that have several names. For one thread. */
+public final class HardLinks {
+  private record Copy(String path, FileStat stat) {}
+
+  private final Map<FileIdentity, Copy> bySource = new HashMap<>();
+
+  /** The copy of a file has got its path, and is in this directory of the sink. */
+  public void onCopied(FileStat source, String path, int parent, String name)
+      throws SystemCallException {
+    if (source.links() > 1) {
+      bySource.put(FileIdentity.of(source), new Copy(path, FilesAt.stat(parent, name)));
+    }
+  }
+
+  /**
+   * Gives an earlier copy of the file a further name. False if there is none, if another program
+   * has replaced it, or if the sink refuses the link: this name then needs a copy of its own.
+   */
+  public boolean tryLink(FileStat source, DirectorySink sink, int parent, String name)
+      throws SystemCallException {
+    Copy earlier = bySource.get(FileIdentity.of(source));
+    if (earlier == null) {
+      return false;
+    }
+    try {
+      sink.link(earlier.path, parent, name);
+    } catch (SystemCallException e) {
+      return false; // filesystems without hard links give many different errors
+    }
+    // Not all filesystems have lasting inode numbers.
+    FileStat linked = FilesAt.stat(parent, name);
+    if (linked.size() == earlier.stat.size() && linked.modified().equals(earlier.stat.modified())) {
+      return true;
+    }
+    FilesAt.remove(parent, name, false);
+    return false;
+  }
+}

@@ -1,0 +1,114 @@
+package io.regionfs.copy.persist;
+
+import static io.regionfs.copy.archive.FileNames.parent;
+import static io.regionfs.copy.archive.FileNames.partAtNumbers;
+import static io.regionfs.copy.archive.FileNames.stem;
+import static io.regionfs.copy.persist.Lists.only;
+
+import io.regionfs.copy.persist.Activity.Seen;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** Tells logs, databases and buffers, which never come to rest, from the files of a slow save. */
+final class LogRules {
+  static final Duration LONGEST_SAVE = Duration.ofMinutes(15);
+
+  private final QuietRule quiet;
+  private final Baseline baseline;
+  private final Instant newestGeneration;
+  private final List<Seen> files;
+  private final List<Seen> finished;
+
+  /** The new markers, and the finished large files of new numbered directories. */
+  private final List<Seen> endsOfSaves;
+
+  LogRules(Activity activity, Baseline baseline, Instant newestGeneration) {
+    this.quiet = activity.rule;
+    this.baseline = baseline;
+    this.newestGeneration = newestGeneration;
+    this.files = activity.files();
+    this.finished = only(files, this::isFinishedLargeFile);
+    this.endsOfSaves = only(files, this::isEndOfASave);
+  }
+
+  private boolean isEndOfASave(Seen file) {
+    return file.isMarker
+        ? baseline.isFresh(file)
+        : isFinishedLargeFile(file) && baseline.isInANewNumberedDirectory(file);
+  }
+
+  private boolean isFinishedLargeFile(Seen file) {
+    return file.isLarge && !file.isOpen && !file.isLog && baseline.isFresh(file);
+  }
+
+  /** A log stays one until {@link Activity} sees that it is rewritten. */
+  void markLogs() {
+    for (Seen file : files) {
+      file.isLog = !file.isMarker && (file.isLog || behavesLikeLog(file));
+    }
+  }
+
+  private boolean behavesLikeLog(Seen file) {
+    if (!quiet.isPause(file.began, file.active)) {
+      return false;
+    }
+    return !file.isLarge
+        || outlastsAnySave(file)
+        || isOldAndChangedInPlace(file)
+        || finished.stream().anyMatch(other -> isPassedBy(file, other))
+        || keepsItsSizeBesideASave(file);
+  }
+
+  private static boolean outlastsAnySave(Seen file) {
+    return file.began.plus(LONGEST_SAVE).isBefore(file.active);
+  }
+
+  private boolean wasBeingWrittenInTheGenerationBefore(Seen file) {
+    return !file.began.isAfter(newestGeneration) && file.active.isAfter(newestGeneration);
+  }
+
+  private boolean isOldAndChangedInPlace(Seen file) {
+    return wasBeingWrittenInTheGenerationBefore(file)
+        && !file.wasTruncated
+        && !baseline.isNew(file.name);
+  }
+
+  /** A new or truncated file may be a slow shard, until a file of another save is finished. */
+  private boolean isPassedBy(Seen file, Seen finishedFile) {
+    boolean areShards = stem(finishedFile.name).equals(stem(file.name));
+    if (areShards) {
+      return false;
+    }
+    String directory = parent(file.name);
+    boolean hasBegunLater = quiet.isPause(file.began, finishedFile.began);
+    if (!hasBegunLater) {
+      return wasBeingWrittenInTheGenerationBefore(file)
+          && quiet.isPause(finishedFile.changed, file.active) // a growing log is closed at times
+          && !file.wasTruncated
+          && !baseline.isNew(directory);
+    }
+    return !parent(finishedFile.name).equals(directory)
+        || (wasBeingWrittenInTheGenerationBefore(file) && !baseline.isNewAndNumbered(directory));
+  }
+
+  /** A mapped buffer does, however soon the save follows its start. A slow shard grows. */
+  private boolean keepsItsSizeBesideASave(Seen file) {
+    return quiet.isPause(file.sized, file.active)
+        && !file.wasTruncated
+        && !baseline.isInANewNumberedDirectory(file)
+        && Stream.concat(
+                endsOfSaves.stream(),
+                finished.stream().filter(later -> quiet.isPause(file.sized, later.began)))
+            .anyMatch(end -> outlasts(file, end.changed));
+  }
+
+  private boolean outlasts(Seen file, Instant endOfSave) {
+    return !file.sized.isAfter(endOfSave)
+        && !file.hasEndedBy(endOfSave)
+        && finished.stream()
+            .noneMatch(
+                shard -> shard.hasEndedBy(endOfSave) && partAtNumbers(file.name, shard.name));
+  }
+}

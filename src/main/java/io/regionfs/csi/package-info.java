@@ -1,8 +1,0 @@
-/**
- * The driver of the Container Storage Interface. It keeps no state outside the filesystem, follows
- * no symlink there, and deletes only directories that carry its mark.
- */
-@NullMarked
-package io.regionfs.csi;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,77 @@
+package io.regionfs.jobs.agent;
+
+import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.SystemCallException;
+import io.regionfs.copy.archive.ArchivedFile;
+import io.regionfs.copy.archive.Attributes;
+import io.regionfs.copy.archive.Audience;
+import io.regionfs.copy.archive.Caches;
+import io.regionfs.copy.archive.DeepPath;
+import io.regionfs.copy.archive.DirectorySink;
+import io.regionfs.copy.archive.RemovalList;
+import io.regionfs.copy.archive.copy.HardLinks;
+import io.regionfs.copy.archive.copy.SourceFile;
+import java.io.IOException;
+import java.util.List;
+import java.util.Set;
+
+/**
+ * The last step of a stage-out: gives directories their times and attributes. One that the target
+ * had before keeps its mode, owner, group and ACLs, unless the job has changed those of the
+ * staged-in one.
+ */
+final class StageOutDirectories implements CopyWorker.Policy {
+  private final CopyWorker worker;
+  private final Set<String> made;
+
+  /**
+   * @param made the directories that the target did not have before
+   */
+  StageOutDirectories(CopyWorker worker, Set<String> made) {
+    this.worker = worker;
+    this.made = made;
+    worker.attributes.expectAcls();
+  }
+
+  /**
+   * Writes the removals of a writable cache's directory into its copy. An ordinary directory's
+   * {@link RemovalList} has been copied as a file.
+   */
+  static void keepHiddenNames(String name, TargetTree target, TargetRights rights)
+      throws IOException {
+    try (DeepPath at = DeepPath.of(FilesAt.AT_FDCWD, rights.source(name) + "/.")) {
+      Set<String> hidden =
+          Caches.isOfOrigin(at.directory(), at.path())
+              ? Caches.hiddenNames(at.directory(), at.path())
+              : Set.of();
+      if (!hidden.isEmpty() && target.isDirectory(name)) {
+        Audience source = Audience.ofSource(at.directory(), at.path());
+        Audience reach = rights.reachIn(name);
+        DirectorySink.Place place = target.place(name);
+        RemovalList.add(hidden, source, reach, place.directory(), place.name());
+      }
+    }
+  }
+
+  @Override
+  public void copy(List<String> names, HardLinks links) throws IOException {
+    for (String name : names) {
+      if (worker.target.isDirectory(name)) {
+        try (SourceFile directory = worker.open(name)) {
+          worker.notes.onAttributes(name, apply(directory.described(), name));
+        }
+      }
+    }
+  }
+
+  private List<Attributes.Failure> apply(ArchivedFile directory, String name)
+      throws SystemCallException {
+    if (!made.contains(name) && !worker.rights.hasChangedRights(name)) {
+      DirectorySink.Place place = worker.target.place(name);
+      return Attributes.applyExceptRights(directory, place.directory(), place.name());
+    }
+    Audience reach = worker.rights.reachIn(TreeCopy.parent(name));
+    DirectorySink.Place place = worker.target.place(name);
+    return worker.attributes.apply(directory, reach, place.directory(), place.name());
+  }
+}

@@ -1,0 +1,243 @@
+package io.regionfs.jobs.agent;
+
+import io.regionfs.base.model.DatabaseJournals;
+import io.regionfs.base.posix.FileStat;
+import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.LibC;
+import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.SystemCallException;
+import io.regionfs.copy.archive.DeepPath;
+import io.regionfs.copy.archive.DirectorySink;
+import io.regionfs.copy.archive.FileNames;
+import io.regionfs.copy.archive.Progress;
+import io.regionfs.daemon.admin.CommandException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The directory into which staging copies, with what a stage-out asks of the files that are there.
+ * Names are as in {@link TreeCopy}. For one thread.
+ */
+final class TargetTree implements AutoCloseable {
+  private static final int OWNER = 0700;
+  private static final int PERMISSIONS = 07777;
+
+  private final String top;
+  private final int root;
+  private final Progress progress = new Progress();
+  private final DirectorySink sink;
+
+  TargetTree(String directory) throws SystemCallException {
+    this(directory, false);
+  }
+
+  /**
+   * @param isMount whether it is the cluster's
+   */
+  TargetTree(String directory, boolean isMount) throws SystemCallException {
+    top = directory;
+    try {
+      String path = NativeText.of(directory) + "/.";
+      var _ = FilesAt.stat(FilesAt.AT_FDCWD, path, true); // NFS forgets entries that are outdated
+      root = FilesAt.open(FilesAt.AT_FDCWD, path, FilesAt.O_PATH, 0);
+    } catch (SystemCallException e) {
+      throw new SystemCallException(e.errno(), directory + ": " + e.getMessage());
+    }
+    sink = DirectorySink.shared(root, isMount, progress);
+  }
+
+  DirectorySink sink() {
+    return sink;
+  }
+
+  Progress progress() {
+    return progress;
+  }
+
+  /** A line for each unfinished copy that could not be removed. */
+  List<String> leftovers() {
+    return progress.problems().stream()
+        .map(problem -> top + "/" + problem.file() + ": " + problem.reason())
+        .toList();
+  }
+
+  /** It is valid until the next call of this tree. */
+  DirectorySink.Place place(String name) throws SystemCallException {
+    return sink.place(name, false);
+  }
+
+  <T extends @Nullable Object> T call(String name, DeepPath.Call<T> call)
+      throws SystemCallException {
+    DirectorySink.Place place = place(name);
+    return call.on(place.directory(), place.name());
+  }
+
+  String shown(String name) {
+    return CopyNotes.shown(top, name);
+  }
+
+  /** Empty also if one of its parents is no directory. */
+  Optional<FileStat> find(String name) {
+    try {
+      return Optional.of(call(name, (directory, last) -> FilesAt.stat(directory, last, true)));
+    } catch (SystemCallException e) {
+      return Optional.empty(); // if it is not just missing, writing it fails with the reason
+    }
+  }
+
+  boolean isDirectory(String name) {
+    return find(name).filter(FileStat::isDirectory).isPresent();
+  }
+
+  /**
+   * Makes each name a directory that its owner can write to. New ones are private until they get
+   * their own modes. A failure does not keep the others from being made.
+   *
+   * @param names parents come first
+   */
+  AgentCall.Prepared prepare(List<String> names, Runnable progress) {
+    AgentCall.Prepared done =
+        new AgentCall.Prepared(
+            new ArrayList<>(),
+            new ArrayList<>(),
+            new ArrayList<>(),
+            new ArrayList<>(),
+            new ArrayList<>());
+    noteJournals(".", done);
+    Set<String> failed = new HashSet<>();
+    for (String name : names) {
+      try {
+        if (failed.contains(TreeCopy.parent(name))) {
+          failed.add(name);
+        } else {
+          prepare(name, done);
+        }
+      } catch (SystemCallException e) {
+        failed.add(name);
+        done.failures().add("cannot write " + shown(name) + ": " + e.getMessage());
+      }
+      progress.run();
+    }
+    return done;
+  }
+
+  private void prepare(String name, AgentCall.Prepared done) throws SystemCallException {
+    FileStat found = find(name).orElse(null);
+    if (found != null && found.isDirectory()) {
+      if ((found.mode() & OWNER) != OWNER && trySetMode(name, found.mode() | OWNER)) {
+        done.unlocked().add(new AgentCall.Mode(name, found.mode()));
+      }
+      noteJournals(name, done);
+      return;
+    }
+    if (found != null) {
+      done.remarks()
+          .add(
+              "%s was no directory, as it is in the cluster. It is kept as %s"
+                  .formatted(shown(name), shown(setAside(name))));
+    }
+    try {
+      DirectorySink.Place place = place(name);
+      FilesAt.makeDirectory(place.directory(), place.name(), OWNER);
+      done.made().add(name);
+    } catch (SystemCallException e) {
+      if (find(name).filter(FileStat::isDirectory).isEmpty()) { // else another job was faster
+        throw e;
+      }
+    }
+  }
+
+  private void noteJournals(String directory, AgentCall.Prepared done) {
+    try {
+      entries(directory).stream()
+          .filter(name -> DatabaseJournals.databaseOf(name).isPresent())
+          .forEach(done.journals()::add);
+    } catch (SystemCallException e) {
+      return; // a drop box, in which this user keeps no database
+    }
+  }
+
+  /** The names in a directory. */
+  List<String> entries(String name) throws SystemCallException {
+    int flags = LibC.O_RDONLY | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW;
+    int directory = call(name, (parent, last) -> FilesAt.open(parent, last, flags, 0));
+    try {
+      return FilesAt.list(directory).stream().map(entry -> name + "/" + entry.name()).toList();
+    } finally {
+      LibC.INSTANCE.close(directory);
+    }
+  }
+
+  /** Also from a directory that is read-only. */
+  void remove(String name, boolean isDirectory) throws SystemCallException {
+    String parent = TreeCopy.parent(name);
+    int mode = FilesAt.stat(place(name).directory(), "").mode();
+    boolean unlocked = (mode & OWNER) != OWNER && trySetMode(parent, mode | OWNER);
+    try {
+      DirectorySink.Place place = place(name);
+      FilesAt.remove(place.directory(), place.name(), isDirectory);
+    } finally {
+      if (unlocked) {
+        setMode(parent, mode);
+      }
+    }
+  }
+
+  /** Replaces a file of the new name, which is in the same directory. */
+  void rename(String name, String newName) throws SystemCallException {
+    DirectorySink.Place old = place(name);
+    FilesAt.rename(old.directory(), old.name(), old.directory(), FileNames.last(newName), true);
+  }
+
+  /** Gives directories the modes that they had before {@link #prepare}, the deepest first. */
+  void restore(List<AgentCall.Mode> modes) {
+    for (int i = modes.size() - 1; i >= 0; i--) {
+      AgentCall.Mode mode = modes.get(i);
+      if (isDirectory(mode.name()) && !trySetMode(mode.name(), mode.mode())) {
+        throw new CommandException("cannot make " + shown(mode.name()) + " read-only again");
+      }
+    }
+  }
+
+  private void setMode(String name, int mode) throws SystemCallException {
+    DirectorySink.Place place = place(name);
+    FilesAt.setMode(place.directory(), place.name(), mode & PERMISSIONS);
+  }
+
+  /** Another user's directory may be writable for this one, whatever its owner may do. */
+  private boolean trySetMode(String name, int mode) {
+    try {
+      setMode(name, mode);
+      return true;
+    } catch (SystemCallException e) {
+      return false;
+    }
+  }
+
+  /** Renames a file as {@code cp --backup=numbered} does, and returns its new name. */
+  String setAside(String name) throws SystemCallException {
+    String backup = backupName(name, List.of(""));
+    rename(name, backup);
+    return backup;
+  }
+
+  /** The first numbered name that is free with each of these suffixes. */
+  String backupName(String name, List<String> suffixes) {
+    for (int number = 1; ; number++) {
+      String backup = name + ".~" + number + "~";
+      if (suffixes.stream().allMatch(suffix -> find(backup + suffix).isEmpty())) {
+        return backup;
+      }
+    }
+  }
+
+  @Override
+  public void close() {
+    sink.close();
+    LibC.INSTANCE.close(root);
+  }
+}

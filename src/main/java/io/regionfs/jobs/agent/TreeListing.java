@@ -1,0 +1,252 @@
+package io.regionfs.jobs.agent;
+
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.FileStat;
+import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.LibC;
+import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.SystemCallException;
+import io.regionfs.copy.archive.Exclusions;
+import io.regionfs.copy.archive.LostStores;
+import io.regionfs.copy.archive.MountAttributes;
+import io.regionfs.copy.archive.NameFinder;
+import io.regionfs.daemon.admin.CommandException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.Set;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Plans a stage-in or a stage-out from a walk of its source. It examines a directory's entries in
+ * the order of its listing, as Lustre's stat-ahead needs. Names are as in {@link TreeCopy}. For one
+ * listing.
+ */
+final class TreeListing implements NameFinder.Listener {
+  /** What a call gets whose name another job has just removed or replaced. */
+  private static final Set<Integer> VANISHED =
+      Set.of(Errno.ENOENT.code(), Errno.ENOTDIR.code(), Errno.ELOOP.code(), Errno.ESTALE.code());
+
+  private final AgentCall.Source source;
+  private final LongConsumer progress;
+  private final Map<String, AgentCall.Item> files = new LinkedHashMap<>();
+  private final List<String> directories = new ArrayList<>();
+  private final List<String> remarks = new ArrayList<>();
+  private final List<String> failures = new ArrayList<>();
+  private final List<String> vanished = new ArrayList<>();
+  private final Queue<Link> symlinks = new ArrayDeque<>();
+  private final ClosingFiles closing = new ClosingFiles();
+  private final Map<String, LostStores.Loss> withLostStores = new LinkedHashMap<>();
+  private int top = -1;
+  private boolean expectsLostStores;
+
+  /** The directory that is being walked, or the link to it. */
+  private String root = ".";
+
+  /**
+   * @param root the name of the listed directory that has it
+   */
+  private record Link(String name, String root) {}
+
+  TreeListing(AgentCall.Source source, LongConsumer progress) {
+    this.source = source;
+    this.progress = progress;
+  }
+
+  AgentCall.Tree list() throws IOException {
+    if (!Files.isDirectory(Path.of(source.directory()))) {
+      throw new CommandException("there is no directory " + source.directory());
+    }
+    top = FilesAt.openDirectory(NativeText.of(source.directory()));
+    try {
+      expectsLostStores = source.lastCopy() && writeBackMappings();
+      walk(".", source.lastCopy() ? NameFinder.Scope.ofTop(top) : NameFinder.Scope.EVERYTHING);
+      Map<String, String> links = source.lastCopy() ? decideLinks() : Map.of();
+      if (!withLostStores.isEmpty()) {
+        failures.add(0, LostStores.text(NativeText.of(source.directory()), withLostStores));
+      }
+      return new AgentCall.Tree(
+          List.copyOf(files.values()), directories, failures, links, remarks, vanished);
+    } finally {
+      LibC.INSTANCE.close(top);
+    }
+  }
+
+  /** Returns whether any file may have lost stores. A failure does not keep files from the copy. */
+  private boolean writeBackMappings() throws SystemCallException {
+    try {
+      LostStores.writeBackAll(top);
+    } catch (IOException e) {
+      failures.add("" + e.getMessage());
+    }
+    return LostStores.mayExist(top);
+  }
+
+  private Map<String, String> decideLinks() throws SystemCallException {
+    MountLinks links = new MountLinks(source);
+    for (Link link = symlinks.poll(); link != null; link = symlinks.poll()) {
+      Optional<String> real = links.decide(link.name, link.root);
+      try {
+        if (real.isPresent()) {
+          follow(link.name, real.get(), links);
+        }
+      } catch (SystemCallException e) {
+        onFailure(link.name, e);
+      }
+      progress.accept(1);
+    }
+    remarks.addAll(links.remarks());
+    return links.changes();
+  }
+
+  private void follow(String name, String real, MountLinks links) throws SystemCallException {
+    files.remove(name);
+    FileStat stat = FilesAt.stat(real);
+    if (stat.isFile()) {
+      addFile(name, name, stat, FilesAt.AT_FDCWD, real);
+      for (String suffix : links.linkJournals(name, real)) {
+        follow(name + suffix, real + suffix, links);
+      }
+    } else {
+      directories.add(name);
+      walk(name, NameFinder.Scope.OWN_FILES);
+    }
+  }
+
+  private void walk(String directory, NameFinder.Scope scope) {
+    root = directory;
+    new NameFinder(top, Exclusions.NONE, scope, this).findBelow(directory, directories::add);
+  }
+
+  /** Takes the files, and leaves the directories to the walk. */
+  @Override
+  public List<FilesAt.Entry> onListed(int descriptor, String name, List<FilesAt.Entry> entries) {
+    List<FilesAt.Entry> subdirectories = new ArrayList<>();
+    for (FilesAt.Entry entry : entries) {
+      String child = name + "/" + entry.name();
+      try {
+        FileStat stat = FilesAt.stat(descriptor, entry.name());
+        if (stat.isDirectory()) {
+          subdirectories.add(new FilesAt.Entry(entry.name(), FileStat.DIRECTORY));
+        } else {
+          add(descriptor, entry.name(), child, stat);
+        }
+      } catch (SystemCallException e) {
+        onFailure(child, e);
+      }
+      progress.accept(1);
+    }
+    return subdirectories;
+  }
+
+  @Override
+  public void onUnlisted(String directory, SystemCallException failure) {
+    if (!directory.equals(".")) {
+      directories.removeLast();
+    }
+    onFailure(directory, failure);
+  }
+
+  @Override
+  public void onCache(String directory, String remark) {
+    remarks.add(shown(directory) + " " + remark);
+  }
+
+  /** Other jobs may change a directory while it is staged in. */
+  private void onFailure(String name, SystemCallException failure) {
+    if (!source.lastCopy() && !name.equals(".") && VANISHED.contains(failure.errno())) {
+      vanished.add(name);
+    } else {
+      failures.add(
+          "cannot read %s: %s".formatted(shown(name), MountAttributes.reason(top, name, failure)));
+    }
+  }
+
+  private void add(int directory, String entry, String name, FileStat stat)
+      throws SystemCallException {
+    String key = stat.links() == 1 ? name : stat.filesystem() + ":" + stat.inode();
+    switch (stat.type()) {
+      case FileStat.SOCKET -> {} // a socket means nothing without its process
+      case FileStat.FILE -> addFile(key, name, stat, directory, entry);
+      case FileStat.SYMLINK -> {
+        symlinks.add(new Link(name, root));
+        // Each name of a link may lead elsewhere.
+        put(source.lastCopy() ? name : key, name, 0, stamp(stat));
+      }
+      default -> put(key, name, 0, stamp(stat));
+    }
+  }
+
+  /**
+   * @param path of the file itself, from the directory
+   */
+  private void addFile(String key, String name, FileStat stat, int directory, String path)
+      throws SystemCallException {
+    if (source.lastCopy() && (stat.size() == 0 || stat.allocatedBytes() == 0)) {
+      readFirstByte(directory, path);
+    }
+    // The version also shows writers that no host's list of processes has, and stores of mappings.
+    String version = source.lastCopy() ? closing.awaitVersion(directory, path) : null;
+    if ("".equals(version)) {
+      failures.add(
+          shown(name) + " is still open for writing, or its host is lost: its copy may lack bytes");
+    }
+    LostStores.Loss loss = expectsLostStores ? lossOf(directory, path) : null;
+    if (loss != null) {
+      withLostStores.put(name.substring(1), loss);
+      return; // the target may have a whole one
+    }
+    put(key, name, stat.size(), stamp(stat) + (version == null ? "" : ":" + version));
+  }
+
+  private static String stamp(FileStat stat) {
+    return stat.inode() + ":" + FileVersions.modified(stat) + ":" + stat.mode();
+  }
+
+  /**
+   * @param key the same for all names of a file
+   */
+  private void put(String key, String name, long bytes, String stamp) {
+    files
+        .computeIfAbsent(key, any -> new AgentCall.Item(bytes, new ArrayList<>(1), stamp))
+        .names()
+        .add(name);
+  }
+
+  private String shown(String name) {
+    return CopyNotes.shown(source.directory(), name);
+  }
+
+  private static LostStores.@Nullable Loss lossOf(int directory, String path)
+      throws SystemCallException {
+    int file = FilesAt.open(directory, path, LibC.O_RDONLY | LibC.O_NONBLOCK, 0);
+    try {
+      return LostStores.of(file);
+    } finally {
+      LibC.INSTANCE.close(file);
+    }
+  }
+
+  /** A file that was lost while it was written looks empty, so its copy would read nothing. */
+  private static void readFirstByte(int directory, String path) throws SystemCallException {
+    int file = FilesAt.open(directory, path, LibC.O_RDONLY | LibC.O_NONBLOCK, 0);
+    long buffer = Memory.allocate(1);
+    try {
+      if (LibC.INSTANCE.pread(file, buffer, 1, 0) < 0) {
+        throw FilesAt.failure();
+      }
+    } finally {
+      Memory.free(buffer);
+      LibC.INSTANCE.close(file);
+    }
+  }
+}

@@ -1,0 +1,216 @@
+package io.regionfs.jobs.agent;
+
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.FileStat;
+import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.SameBytes;
+import io.regionfs.base.posix.SystemCallException;
+import io.regionfs.copy.archive.FileNames;
+import io.regionfs.copy.archive.StagingDirectory;
+import io.regionfs.copy.archive.copy.HardLinks;
+import io.regionfs.copy.archive.copy.SourceFile;
+import io.regionfs.copy.archive.copy.UnreadableException;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The policy of a stage-out for files. Each is written into a temporary directory beside its place,
+ * and gets its name only when it is complete: the file there may be the only good one. A database
+ * and its {@link Journals} get their names together.
+ */
+final class UnfinishedCopies implements CopyWorker.Policy {
+  private final CopyWorker worker;
+  private final AgentCall.Input input;
+  private final TargetTree target;
+  private final Set<String> oldJournals;
+
+  /** The files that may be in the temporary directory. */
+  private final Set<String> unfinished = new HashSet<>();
+
+  /** Of the last file; the next one is mostly beside it. */
+  private @Nullable StagingDirectory temporary;
+
+  UnfinishedCopies(CopyWorker worker) {
+    this.worker = worker;
+    this.input = worker.request.input();
+    this.target = worker.target;
+    this.oldJournals = Set.copyOf(input.journals());
+  }
+
+  @Override
+  public void copy(List<String> names, HardLinks links) throws IOException {
+    StagingDirectory directory = temporaryBeside(names.getFirst());
+    Map<String, FileStat> sources = new HashMap<>();
+    for (String name : names) {
+      try (SourceFile file = worker.open(name)) {
+        unfinished.add(name);
+        if (!CopyWorker.isNoFile(file)) {
+          worker.make(file, name, directory.descriptor(), links);
+        }
+        if (CopyWorker.isNoFile(file) || file.hasChanged()) {
+          throw new UnreadableException(
+              name, new SystemCallException(Errno.EBUSY.code(), CopyWorker.CHANGED));
+        }
+        sources.put(name, file.stat());
+      }
+    }
+    replace(names, sources);
+    for (String name : names) {
+      FileStat source = Objects.requireNonNull(sources.get(name));
+      links.onCopied(source, name, directory.parent(), FileNames.last(name));
+    }
+  }
+
+  private StagingDirectory temporaryBeside(String name) throws SystemCallException {
+    List<String> parent = FileNames.of(TreeCopy.parent(name));
+    if (temporary != null && temporary.serves(parent, Map.of())) {
+      return temporary;
+    }
+    close();
+    if (!target.isDirectory(TreeCopy.parent(name))) {
+      throw new SystemCallException(
+          Errno.ENOTDIR.code(), target.shown(TreeCopy.parent(name)) + " is no directory");
+    }
+    int directory = target.place(name).directory();
+    StagingDirectory made =
+        StagingDirectory.in(directory, FileNames.temporaryOfStageOut(), parent, Map.of());
+    temporary = made;
+    worker.attributes.noteExisting(made.descriptor(), ".");
+    return made;
+  }
+
+  private StagingDirectory temporary() {
+    return Objects.requireNonNull(temporary);
+  }
+
+  private void giveName(String name) throws SystemCallException {
+    String last = FileNames.last(name);
+    FilesAt.rename(temporary().descriptor(), last, temporary().parent(), last, true);
+    unfinished.remove(name);
+  }
+
+  /**
+   * No journal of the target is ever beside another version of its file: all step aside first. They
+   * are then deleted, unless the target has anything that the cluster has not seen.
+   *
+   * @param files a file, and then its journals
+   */
+  private void replace(List<String> files, Map<String, FileStat> sources)
+      throws SystemCallException {
+    String name = files.getFirst();
+    Map<String, FileStat> there = new HashMap<>();
+    for (String file : files) {
+      target.find(file).filter(stat -> !stat.isDirectory()).ifPresent(old -> there.put(file, old));
+      FileStat source = Objects.requireNonNull(sources.get(file));
+      worker.rights.protect(file, source, there.get(file), temporary().descriptor());
+    }
+    List<String> old = new ArrayList<>(Journals.of(name, oldJournals));
+    old.removeIf(journal -> target.find(journal).filter(FileStat::isFile).isEmpty());
+    boolean keeps = isOtherVersion(name, there.get(name));
+    for (String journal : old) {
+      keeps |=
+          files.contains(journal)
+              ? isOtherVersion(journal, there.get(journal))
+              : target.find(journal).filter(stat -> isAsStaged(journal, stat)).isEmpty();
+    }
+    if (keeps && there.containsKey(name)) {
+      old.add(name);
+    }
+    String backup = old.isEmpty() ? "" : swap(name, old);
+    if (old.isEmpty()) {
+      giveName(name);
+    }
+    for (String journal : files.subList(1, files.size())) {
+      giveName(journal);
+    }
+    for (String file : old) {
+      String aside = backup + file.substring(name.length());
+      if (!keeps) {
+        target.remove(aside, false);
+      } else {
+        worker.notes.remark(
+            (file.equals(name) && old.size() == 1
+                    ? "%s was changed outside of the cluster. That version is kept as %s"
+                    : "%s belongs to another version of its database, and is kept as %s")
+                .formatted(target.shown(file), target.shown(aside)));
+      }
+    }
+  }
+
+  /**
+   * Sets the old files aside and gives the new one its name, or does neither.
+   *
+   * @return the name that they now begin with
+   */
+  private String swap(String name, List<String> old) throws SystemCallException {
+    List<String> suffixes = old.stream().map(file -> file.substring(name.length())).toList();
+    String backup =
+        target.backupName(name, Stream.concat(Stream.of(""), suffixes.stream()).toList());
+    int moved = 0;
+    try {
+      for (; moved < old.size(); moved++) {
+        target.rename(old.get(moved), backup + suffixes.get(moved));
+      }
+      giveName(name);
+      return backup;
+    } catch (SystemCallException e) {
+      while (--moved >= 0) {
+        target.rename(backup + suffixes.get(moved), old.get(moved));
+      }
+      throw e;
+    }
+  }
+
+  private boolean isAsStaged(String name, FileStat old) {
+    StagedInput.Version staged = input.versions().get(name);
+    return staged != null && staged.has(old);
+  }
+
+  /** Whether the target's file is newer than its replacement, or was edited after the stage-in. */
+  private boolean isOtherVersion(String name, @Nullable FileStat old) throws SystemCallException {
+    if (old == null || isAsStaged(name, old)) {
+      return false;
+    }
+    FileStat copy = FilesAt.stat(temporary().descriptor(), FileNames.last(name));
+    int order = old.modified().compareTo(copy.modified());
+    return order != 0
+        && (order > 0 || input.isTarget())
+        && (old.type() != copy.type() || !hasContentsOfCopy(FileNames.last(name), copy));
+  }
+
+  /** Follows no symbolic link, and opens only regular files. */
+  private boolean hasContentsOfCopy(String last, FileStat copy) {
+    String theirs = "/proc/self/fd/" + temporary().parent() + "/" + last;
+    String ours = "/proc/self/fd/" + temporary().descriptor() + "/" + last;
+    try {
+      return copy.type() == FileStat.SYMLINK
+          ? FilesAt.readLink(FilesAt.AT_FDCWD, theirs)
+              .equals(FilesAt.readLink(FilesAt.AT_FDCWD, ours))
+          : !copy.isFile() || SameBytes.in(theirs, ours);
+    } catch (IOException e) {
+      return false; // in doubt, both are kept
+    }
+  }
+
+  /** Removes the files that have not got their names, and the temporary directory. */
+  @Override
+  public void close() {
+    StagingDirectory directory = temporary;
+    temporary = null;
+    if (directory != null) {
+      for (String name : unfinished) {
+        target.sink().discard(name, directory.descriptor(), FileNames.last(name));
+      }
+      unfinished.clear();
+      directory.remove(target.progress());
+    }
+  }
+}

@@ -1,0 +1,15 @@
+package io.regionfs.memory;
+
+import com.google.errorprone.annotations.MustBeClosed;
+import io.regionfs.base.model.Attributes;
+
+/** Reads sealed files through cached copies in this host's memory. */
+public interface SealedCache {
+  /** As {@link Regions#openSealed}. */
+  @MustBeClosed
+  Region open(Attributes file);
+
+  /** For bytes that will be stored: fails with ESTALE instead of {@link Origins#readTolerantly}. */
+  @MustBeClosed
+  Region openExactly(Attributes file);
+}

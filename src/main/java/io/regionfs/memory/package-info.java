@@ -1,0 +1,12 @@
+/**
+ * The interfaces to regions, wherever their home is, and the layouts of the memory that hosts
+ * share. {@code parts} follows the layout of a file, and {@code remote} reaches other hosts over
+ * the connections of {@code homes}.
+ *
+ * <p>Invariant: a read or write returns normally only if it took effect as a whole at the region's
+ * home.
+ */
+@NullMarked
+package io.regionfs.memory;
+
+import org.jspecify.annotations.NullMarked;

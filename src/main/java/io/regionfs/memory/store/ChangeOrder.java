@@ -1,0 +1,66 @@
+package io.regionfs.memory.store;
+
+import io.regionfs.base.model.FallocateMode;
+import io.regionfs.base.model.NodeId;
+import io.regionfs.memory.ChangedBytes;
+import io.regionfs.memory.Extension;
+import io.regionfs.memory.WordCall;
+import java.time.Instant;
+
+/**
+ * Makes the changes of a region that has backups, one at a time and at all its replicas. The
+ * methods that change the region are those of {@link RegionChanges}.
+ */
+public interface ChangeOrder {
+  void write(long offset, long length, MemoryBytes.Source source);
+
+  long append(long length, MemoryBytes.Source source, long id);
+
+  void overwrite(long offset, ChangedBytes changed, long address);
+
+  void truncate(long size);
+
+  void extend(long size);
+
+  long extend(Extension extension, long address);
+
+  void allocate(FallocateMode mode, long offset, long length);
+
+  void setModified(Instant mtime);
+
+  long changeWord(WordCall call, LentWords.Journal journal);
+
+  /**
+   * Whether no other host can have become the primary, and no change is running whose caller may
+   * have lost its locks.
+   */
+  boolean isHome();
+
+  /**
+   * @throws io.regionfs.base.model.FsException EAGAIN unless {@link #isHome}
+   */
+  void requireHome();
+
+  /** Whether this host may have bytes that a backup lacks, because of an exclusive write lease. */
+  boolean isAheadOfBackups();
+
+  /**
+   * Ends an exclusive write lease, unless the reader has it.
+   *
+   * @param reader {@link NodeId#NONE} for a program of this host
+   */
+  void admitReader(NodeId reader);
+
+  /** When this returns, no other host has a write lease. */
+  void recallWriteLease();
+
+  /** When this returns, each backup that may replace this host has the appends that it has. */
+  void catchUpBackups();
+
+  /**
+   * The region is gone from this host. Does not wait.
+   *
+   * @param deleted whether nobody needs the backups; otherwise they belong to another primary
+   */
+  void regionRemoved(boolean deleted);
+}

@@ -1,0 +1,244 @@
+package io.regionfs.memory.store;
+
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FallocateMode;
+import io.regionfs.base.model.FsException;
+import io.regionfs.base.model.NodeId;
+import io.regionfs.memory.ChangedBytes;
+import io.regionfs.memory.Extension;
+import io.regionfs.memory.PageRuns;
+import io.regionfs.memory.WordCall;
+import io.regionfs.memory.words.WordWatches;
+import java.time.Instant;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Everything that changes a region at its home. If other hosts have copies of the region, {@link
+ * ChangeOrder} changes these too.
+ */
+public final class RegionChanges {
+  private final LentRegion region;
+
+  private final KnownAppends appends;
+
+  /** Whether this is a copy of a region of another home. */
+  private final boolean isCopy;
+
+  /** Null: no other host has a copy. */
+  private volatile @Nullable ChangeOrder order;
+
+  RegionChanges(LentRegion region, KnownAppends appends, boolean isCopy) {
+    this.region = region;
+    this.appends = appends;
+    this.isCopy = isCopy;
+  }
+
+  public @Nullable ChangeOrder order() {
+    return order;
+  }
+
+  public void order(@Nullable ChangeOrder now) {
+    order = now;
+  }
+
+  boolean areCopiesWanted() {
+    return order != null || region.slot().wantsCopies();
+  }
+
+  /**
+   * To be called before a program reads here.
+   *
+   * @throws FsException EAGAIN if another host may be the region's home by now
+   */
+  public void requireHome() {
+    ChangeOrder at = order;
+    if (at != null) {
+      at.requireHome();
+    }
+  }
+
+  /**
+   * Whether what is read now is on all copies too, and this host is still the home. To be asked
+   * under the region's lock.
+   */
+  boolean mayBeRead() {
+    ChangeOrder at = order;
+    return at == null || (at.isHome() && !at.isAheadOfBackups());
+  }
+
+  /** As {@link ChangeOrder#admitReader}. */
+  void admitReader(NodeId reader) {
+    ChangeOrder at = order;
+    if (at != null) {
+      at.admitReader(reader);
+    }
+  }
+
+  /**
+   * The region was exposed to a host, which does not know it yet. Ends an exclusive write lease of
+   * another one.
+   */
+  public void exposedTo(NodeId host) {
+    region.readers().add(host);
+    admitReader(host);
+  }
+
+  public void write(long offset, long length, MemoryBytes.Source source) {
+    ChangeOrder at = order;
+    if (at == null) {
+      region.write(offset, length, source);
+    } else {
+      at.write(offset, length, source);
+    }
+  }
+
+  /**
+   * The caller has the turn to append.
+   *
+   * @param id as in {@link io.regionfs.memory.Region#append(io.regionfs.memory.TransferBuffer, int,
+   *     int, long)}
+   */
+  public long append(long length, MemoryBytes.Source source, long id) {
+    ChangeOrder at = order;
+    if (at != null) {
+      return at.append(length, source, id);
+    }
+    return isCopy ? appendOnce(length, source, id) : appendHere(length, source, id);
+  }
+
+  private long appendHere(long length, MemoryBytes.Source source, long id) {
+    Long done = appends.find(id);
+    return done != null ? done : region.append(length, source);
+  }
+
+  /** When this copy replaces the home, either the append is known, or nothing was appended. */
+  private long appendOnce(long length, MemoryBytes.Source source, long id) {
+    appends.changing().lock();
+    try {
+      long offset = appendHere(length, source, id);
+      appends.add(id, offset);
+      return offset;
+    } finally {
+      appends.changing().unlock();
+    }
+  }
+
+  /** As {@link ChangeOrder#catchUpBackups}. EAGAIN while the backups are not known. */
+  void catchUpBackups() {
+    boolean undecided = region.role().is(Role.UNDECIDED); // first: it ends after the order is set
+    ChangeOrder at = order;
+    if (at != null) {
+      at.catchUpBackups();
+    } else if (undecided) {
+      throw new FsException(Errno.EAGAIN, "this host is becoming the home of the region");
+    }
+  }
+
+  public KnownAppends appends() {
+    return appends;
+  }
+
+  public void overwrite(long offset, ChangedBytes changed, long address) {
+    ChangeOrder at = order;
+    if (at == null) {
+      region.overwrites().overwrite(offset, changed, address);
+    } else {
+      at.overwrite(offset, changed, address);
+    }
+  }
+
+  public void truncate(long size) {
+    ChangeOrder at = order;
+    if (at == null) {
+      region.shape().truncate(size);
+    } else {
+      at.truncate(size);
+    }
+  }
+
+  /** Makes the size at least {@code size}. */
+  public void extend(long size) {
+    ChangeOrder at = order;
+    if (at == null) {
+      region.shape().extend(size);
+    } else {
+      at.extend(size);
+    }
+  }
+
+  /** Whether appends have to go through this host, because of backups that it has or had. */
+  public boolean areOrdered() {
+    return order != null || !appends.isEmpty();
+  }
+
+  /**
+   * As {@link io.regionfs.memory.Region#extend(Extension, io.regionfs.memory.TransferBuffer, int)}.
+   * The caller has the turn to append.
+   *
+   * @param address of the byte at the extension's offset
+   */
+  public long extend(Extension extension, long address) {
+    ChangeOrder at = order;
+    return at == null ? extendHere(extension, address) : at.extend(extension, address);
+  }
+
+  /**
+   * The same without the backups. A backup that takes over has all of it and its id, or nothing.
+   */
+  public long extendHere(Extension extension, long address) {
+    appends.changing().lock();
+    try {
+      Long done = appends.find(extension.id());
+      if (done != null) {
+        return done;
+      }
+      if (region.slot().isDirect()) {
+        throw new FsException(Errno.EAGAIN, "the region is about to move");
+      }
+      PageRuns runs = extension.runs();
+      int epoch;
+      do {
+        epoch = region.slot().epoch();
+        for (int run = 0; run < runs.size(); run++) {
+          int start = runs.start(run);
+          region.fill(
+              extension.offset() + start, runs.end(run) - start, new MemorySource(address + start));
+        }
+      } while (!region.lentSlot().commit(epoch, extension.end()));
+      if (isCopy || order != null) {
+        appends.add(extension.id(), extension.offset());
+      }
+      return extension.offset();
+    } finally {
+      appends.changing().unlock();
+    }
+  }
+
+  public void allocate(FallocateMode mode, long offset, long length) {
+    ChangeOrder at = order;
+    if (at == null) {
+      region.shape().allocate(mode, offset, length);
+    } else {
+      at.allocate(mode, offset, length);
+    }
+  }
+
+  public void setModified(Instant mtime) {
+    ChangeOrder at = order;
+    if (at == null) {
+      region.lentSlot().setModified(mtime);
+    } else {
+      at.setModified(mtime);
+    }
+  }
+
+  /** Returns the old word, and wakes those who wait for the new one. */
+  long changeWord(WordCall call, LentWords.Journal journal) {
+    WordWatches watches = region.context().watches();
+    long mark = watches.mark();
+    ChangeOrder at = order;
+    long old = at == null ? region.words().change(call, journal) : at.changeWord(call, journal);
+    watches.onChanged(region.inode(), call.offset(), call.resultOf(old).current(), mark);
+    return old;
+  }
+}

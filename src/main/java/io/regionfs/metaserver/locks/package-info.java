@@ -1,9 +1,0 @@
-/**
- * The leader grants file locks, in memory.
- *
- * <p>Invariant: it grants no lock of a file before all marked nodes have claimed theirs.
- */
-@NullMarked
-package io.regionfs.metaserver.locks;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,9 +1,0 @@
-/**
- * What each command does to the records.
- *
- * <p>Invariant: nothing here reads a clock, draws a random number, or waits.
- */
-@NullMarked
-package io.regionfs.metaserver.state.commands;
-
-import org.jspecify.annotations.NullMarked;

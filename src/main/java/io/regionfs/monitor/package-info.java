@@ -1,9 +1,0 @@
-/**
- * Observes a cluster: health, activity, metrics and the web page.
- *
- * <p>Invariant: nothing here changes the cluster, and no report waits without a deadline.
- */
-@NullMarked
-package io.regionfs.monitor;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,9 +1,0 @@
-/**
- * The file on a disk that keeps lent memory while its node is stopped.
- *
- * <p>Invariant: a checkpoint is restored as it was written, or not at all.
- */
-@NullMarked
-package io.regionfs.store.checkpoint;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,53 @@
+package io.regionfs.caching.origin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class RightsTest {
+  private static final int READER = 0;
+
+  /** Owner 1 or 2, group 1 or 2, and each mode that reads or searches. */
+  private static List<Rights> all() {
+    List<Rights> all = new ArrayList<>();
+    for (int mode = 0500; mode <= 0555; mode++) {
+      for (int ids = 0; ids < 4 && (mode & 0222) == 0; ids++) {
+        all.add(new Rights(1 + ids / 2, 1 + ids % 2, mode));
+      }
+    }
+    return all;
+  }
+
+  /**
+   * @param groups has the bit 1 for group 1, and 2 for group 2
+   */
+  private static int bitsOf(Rights rights, int user, int groups) {
+    return rights.mode() >> (rights.uid() == user ? 6 : (groups & rights.gid()) != 0 ? 3 : 0) & 05;
+  }
+
+  @Test
+  void nobodyGainsByALimit() {
+    for (Rights rights : all()) {
+      assertThat(rights.within(rights, READER)).isEqualTo(rights);
+      for (Rights limit : all()) {
+        Rights both = rights.within(limit, READER);
+        for (int user = 1; user <= 3; user++) {
+          for (int groups = 0; groups < 4; groups++) {
+            int permitted = bitsOf(rights, user, groups) & bitsOf(limit, user, groups);
+            assertThat(bitsOf(both, user, groups) & ~permitted)
+                .as("%s within %s for user %d in %d", rights, limit, user, groups)
+                .isZero();
+          }
+        }
+      }
+    }
+  }
+
+  @Test
+  void anOpenDirectoryBelowThatOfATeamIsForTheTeam() {
+    assertThat(new Rights(1, 1, 0755).within(new Rights(2, 2, 0710).below(), READER))
+        .isEqualTo(new Rights(READER, 2, 0750));
+  }
+}

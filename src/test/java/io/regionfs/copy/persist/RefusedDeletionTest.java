@@ -1,0 +1,29 @@
+package io.regionfs.copy.persist;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class RefusedDeletionTest extends PersistFixture {
+  @ParameterizedTest
+  @ValueSource(strings = {Keys.MANIFESTS, Keys.FILES})
+  void onlyItsOwnGenerationStays(String directory) throws IOException {
+    Target refusing =
+        new SteppedTarget(
+            target,
+            moment -> {
+              if (moment.startsWith("before delete " + directory + "00000001")) {
+                throw new AccessDeniedException(moment);
+              }
+            });
+    for (int generation = 1; generation <= 6; generation++) {
+      write("model", generation);
+      assertThat(persist(tree, refusing, keeping(1)).pruningFailure().isPresent())
+          .isEqualTo(generation > 1);
+    }
+    assertThat(target.list(Keys.FILES).values()).containsExactlyInAnyOrder(1L, 6L);
+  }
+}

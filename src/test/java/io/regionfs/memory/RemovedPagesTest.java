@@ -1,0 +1,14 @@
+package io.regionfs.memory;
+
+import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.DeviceUnderTest;
+import io.regionfs.net.verbs.soft.SeatedDevice;
+
+/** On the software device, which pins nothing. */
+@SuppressWarnings("MustBeClosedChecker") // closed after each test
+class RemovedPagesTest extends RemovedPagesContract {
+  @Override
+  DeviceUnderTest device() {
+    return new SeatedDevice(Atomics.GLOBAL);
+  }
+}
