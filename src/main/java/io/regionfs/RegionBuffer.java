@@ -1,7 +1,7 @@
 package io.regionfs;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.verbs.Access;
 import io.regionfs.net.verbs.Fabric;
 import io.regionfs.net.verbs.RegisteredMemory;
@@ -43,9 +43,9 @@ public final class RegionBuffer implements AutoCloseable {
     if (direct.capacity() == 0) {
       throw new IllegalArgumentException("the buffer is empty");
     }
-    long address = Memory.addressOf(direct);
+    long address = RawMemory.addressOf(direct);
     RegisteredMemory memory =
-        Memory.isMapped(direct)
+        RawMemory.isMapped(direct)
             ? fabric.registerFile(address, direct.capacity(), Access.LOCAL)
             : fabric.register(address, direct.capacity(), Access.LOCAL);
     return new RegionBuffer(direct, fabric, memory);

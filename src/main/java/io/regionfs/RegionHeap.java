@@ -6,7 +6,7 @@ import io.regionfs.base.model.FsException;
 import io.regionfs.client.structures.HeapAccess;
 import io.regionfs.client.structures.HeapLayout;
 import io.regionfs.client.structures.LockClock;
-import io.regionfs.client.structures.Steps;
+import io.regionfs.client.structures.OrderedBatch;
 import java.io.IOException;
 
 /**
@@ -56,10 +56,10 @@ public final class RegionHeap implements AutoCloseable {
   @SuppressWarnings("MustBeClosedChecker") // the heap closes its steps
   public static RegionHeap open(Region region, String program) throws IOException {
     region.requireWritable();
-    Steps steps = new RemoteSteps(region, HeapAccess.BUFFER_BYTES);
+    OrderedBatch batch = new RemoteOrderedBatch(region, HeapAccess.BUFFER_BYTES);
     boolean opened = false;
     try {
-      HeapAccess heap = new HeapAccess(steps, region::size, LockClock.system());
+      HeapAccess heap = new HeapAccess(batch, region::size, LockClock.system());
       heap.enter(program);
       opened = true;
       return new RegionHeap(heap);
@@ -67,7 +67,7 @@ public final class RegionHeap implements AutoCloseable {
       throw RegionException.of(e);
     } finally {
       if (!opened) {
-        steps.close();
+        batch.close();
       }
     }
   }

@@ -4,9 +4,9 @@ import com.google.errorprone.annotations.MustBeClosed;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.model.FsException;
 import io.regionfs.client.structures.LockClock;
+import io.regionfs.client.structures.OrderedBatch;
 import io.regionfs.client.structures.RecordAccess;
 import io.regionfs.client.structures.RecordLayout;
-import io.regionfs.client.structures.Steps;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
@@ -45,7 +45,7 @@ public final class RegionRecords implements AutoCloseable {
   private final ArrayDeque<RecordAccess> free = new ArrayDeque<>();
 
   @GuardedBy("this")
-  private final List<Steps> all = new ArrayList<>();
+  private final List<OrderedBatch> all = new ArrayList<>();
 
   @GuardedBy("this")
   private boolean closed;
@@ -164,9 +164,9 @@ public final class RegionRecords implements AutoCloseable {
     }
     RecordAccess access = free.pollLast();
     if (access == null) {
-      Steps steps = new RemoteSteps(region, layout.bytes());
-      all.add(steps);
-      access = new RecordAccess(layout, steps, clock);
+      OrderedBatch batch = new RemoteOrderedBatch(region, layout.bytes());
+      all.add(batch);
+      access = new RecordAccess(layout, batch, clock);
     }
     return access;
   }
@@ -180,7 +180,7 @@ public final class RegionRecords implements AutoCloseable {
   public synchronized void close() {
     closed = true;
     free.clear();
-    all.forEach(Steps::close);
+    all.forEach(OrderedBatch::close);
     all.clear();
   }
 }

@@ -275,7 +275,7 @@ class ArchitectureTest {
           String.join(
               "|",
               "AllowanceCommands.known",
-              "Changes.(<init>|count|inode|told|toldToAll)|Told.(inode|nodes)",
+              "ChangedInodes.(<init>|count|inode|told|toldToAll)|Told.(inode|nodes)",
               "Delegations.(busy|holder|isDelegated|isEmpty|isJournalOf|nodes|reservingEverything)",
               "FixedReplies.(DONE|NOTHING_REMOVED|refusal)",
               "Footprint.of",

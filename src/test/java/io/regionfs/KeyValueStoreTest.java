@@ -2,7 +2,7 @@ package io.regionfs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.testing.Rounds;
 import java.net.URL;
 import java.net.URLClassLoader;
@@ -61,7 +61,7 @@ class KeyValueStoreTest {
   @BeforeEach
   @SuppressWarnings("MustBeClosedChecker") // closed in stop()
   void start() throws Exception {
-    hosts = new RegionFixture(Atomics.DEVICE);
+    hosts = new RegionFixture(AtomicCapability.DEVICE);
     regions = new Region[] {hosts.open(0), hosts.open(1)};
     example
         .getMethod("create", Region.class, long.class, int.class, int.class)

@@ -7,7 +7,7 @@ import io.regionfs.memory.RemoteHost;
 import io.regionfs.memory.homes.RemoteOptions;
 import io.regionfs.memory.remote.OpenMemory;
 import io.regionfs.memory.remote.RemoteRegions;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.Fabric;
 import io.regionfs.net.verbs.soft.SeatedDevice;
 import java.io.IOException;
@@ -24,7 +24,7 @@ final class RegionFixture implements AutoCloseable {
   private final Fabric otherFabric;
   private final RemoteRegions[] hosts;
 
-  RegionFixture(Atomics atomics) throws IOException {
+  RegionFixture(AtomicCapability atomics) throws IOException {
     device = new SeatedDevice(atomics);
     home = new RemoteHost(BUDGET, device);
     otherFabric = device.open();

@@ -7,7 +7,7 @@ import io.regionfs.RegionException.Reason;
 import io.regionfs.client.structures.FakeMemory;
 import io.regionfs.client.structures.HeapAccess;
 import io.regionfs.client.structures.HeapLayout;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -155,7 +155,7 @@ class RegionHeapTest {
   @Test
   void blocksOfSeveralHostsDoNotOverlap() throws Exception {
     ExecutorService threads = Executors.newFixedThreadPool(3);
-    try (RegionFixture cluster = new RegionFixture(Atomics.GLOBAL);
+    try (RegionFixture cluster = new RegionFixture(AtomicCapability.GLOBAL);
         Region one = cluster.open(0);
         Region two = cluster.open(1)) {
       one.resize(1 << 20);
@@ -194,7 +194,7 @@ class RegionHeapTest {
 
   @Test
   void aHeapHasLimitsAndSaysSo() throws IOException {
-    try (RegionFixture cluster = new RegionFixture(Atomics.GLOBAL);
+    try (RegionFixture cluster = new RegionFixture(AtomicCapability.GLOBAL);
         Region region = cluster.open(0)) {
       region.resize(BYTES);
       try (RegionHeap heap = RegionHeap.open(region, "me")) {

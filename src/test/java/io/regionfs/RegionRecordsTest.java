@@ -7,7 +7,7 @@ import io.regionfs.client.structures.FakeMemory;
 import io.regionfs.client.structures.RecordAccess;
 import io.regionfs.client.structures.RecordLayout;
 import io.regionfs.client.structures.XxHash64;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -39,7 +39,7 @@ class RegionRecordsTest {
   @Test
   void aReadNeverMixesVersions() throws Exception {
     ExecutorService threads = Executors.newFixedThreadPool(2);
-    try (RegionFixture cluster = new RegionFixture(Atomics.GLOBAL);
+    try (RegionFixture cluster = new RegionFixture(AtomicCapability.GLOBAL);
         Region one = cluster.open(0);
         Region two = cluster.open(1)) {
       one.resize(1 << 20);

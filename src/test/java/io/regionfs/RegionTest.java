@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.management.ThreadMXBean;
 import io.regionfs.RegionException.Reason;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
@@ -40,14 +40,14 @@ class RegionTest {
 
   @SuppressWarnings({"MustBeClosedChecker", "NullAway.Init"}) // closed in stop()
   abstract static class OfADevice {
-    private final Atomics atomics;
+    private final AtomicCapability atomics;
     private final ExecutorService threads = Executors.newCachedThreadPool();
     private RegionFixture cluster;
     private Region one;
     private Region two;
     private RegionBuffer buffer;
 
-    OfADevice(Atomics atomics) {
+    OfADevice(AtomicCapability atomics) {
       this.atomics = atomics;
     }
 
@@ -179,7 +179,7 @@ class RegionTest {
   @Nested
   class WithGlobalAtomics extends OfADevice {
     WithGlobalAtomics() {
-      super(Atomics.GLOBAL);
+      super(AtomicCapability.GLOBAL);
     }
   }
 
@@ -187,20 +187,20 @@ class RegionTest {
   @Tag("slow")
   class WithAtomicsOfTheDevice extends OfADevice {
     WithAtomicsOfTheDevice() {
-      super(Atomics.DEVICE);
+      super(AtomicCapability.DEVICE);
     }
   }
 
   @Nested
   class WithoutAtomics extends OfADevice {
     WithoutAtomics() {
-      super(Atomics.NONE);
+      super(AtomicCapability.NONE);
     }
   }
 
   @Test
   void aBatchIsCarriedOutInOrder() throws IOException {
-    try (RegionFixture cluster = new RegionFixture(Atomics.GLOBAL);
+    try (RegionFixture cluster = new RegionFixture(AtomicCapability.GLOBAL);
         Region region = cluster.open(0);
         RegionBuffer buffer = RegionFixture.buffer(region, PAGE)) {
       region.resize(PAGE);
@@ -237,7 +237,7 @@ class RegionTest {
   @Test
   void anInterruptDisturbsNobody() throws Exception {
     ExecutorService threads = Executors.newFixedThreadPool(2);
-    try (RegionFixture cluster = new RegionFixture(Atomics.GLOBAL);
+    try (RegionFixture cluster = new RegionFixture(AtomicCapability.GLOBAL);
         Region region = cluster.open(0)) {
       region.resize(PAGE);
       region.putLong(8, 0); // connects, and takes memory
@@ -266,7 +266,7 @@ class RegionTest {
   @Test
   void readsAndWritesAllocateNothing() throws IOException {
     ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
-    try (RegionFixture cluster = new RegionFixture(Atomics.GLOBAL);
+    try (RegionFixture cluster = new RegionFixture(AtomicCapability.GLOBAL);
         Region region = cluster.open(0);
         RegionBuffer buffer = RegionFixture.buffer(region, 64 * PAGE)) {
       region.resize(64 * PAGE);
@@ -292,7 +292,7 @@ class RegionTest {
   @Test
   void waitsForAChange() throws Exception {
     ExecutorService threads = Executors.newSingleThreadExecutor();
-    try (RegionFixture cluster = new RegionFixture(Atomics.GLOBAL);
+    try (RegionFixture cluster = new RegionFixture(AtomicCapability.GLOBAL);
         Region one = cluster.open(0);
         Region two = cluster.open(1);
         RegionBuffer buffer = RegionFixture.buffer(one, PAGE)) {
@@ -313,7 +313,7 @@ class RegionTest {
   @SuppressWarnings("try") // closed under a wait
   void aLongWaitSleepsUntilItsValueItsTimeOrTheClose() throws Exception {
     ExecutorService threads = Executors.newSingleThreadExecutor();
-    try (RegionFixture cluster = new RegionFixture(Atomics.GLOBAL);
+    try (RegionFixture cluster = new RegionFixture(AtomicCapability.GLOBAL);
         Region one = cluster.open(0);
         Region two = cluster.open(1)) {
       one.resize(PAGE);
@@ -340,7 +340,7 @@ class RegionTest {
     assertThatThrownBy(() -> Region.open(Path.of("/etc/passwd")))
         .isInstanceOf(ProviderMismatchException.class)
         .hasMessageContaining("regionfs://");
-    try (RegionFixture cluster = new RegionFixture(Atomics.GLOBAL);
+    try (RegionFixture cluster = new RegionFixture(AtomicCapability.GLOBAL);
         Region region = cluster.open(0);
         Region other = cluster.open(1);
         Region reader = cluster.open(0, false);

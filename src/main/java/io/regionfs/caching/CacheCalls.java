@@ -6,7 +6,7 @@ import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.caching.copies.CachedCopies;
 import io.regionfs.caching.copies.CachedCopy;
-import io.regionfs.memory.Origins.Range;
+import io.regionfs.memory.OriginReader.Range;
 import io.regionfs.memory.store.LentRegion;
 import io.regionfs.memory.store.SmallFileReplies;
 import io.regionfs.net.rpc.RpcResponder;

@@ -9,7 +9,7 @@ import io.regionfs.base.threads.Environment;
 import io.regionfs.caching.copies.CachedCopies;
 import io.regionfs.caching.copies.CachedCopy;
 import io.regionfs.caching.disk.DiskCache;
-import io.regionfs.memory.Origins;
+import io.regionfs.memory.OriginReader;
 import io.regionfs.memory.Regions;
 import io.regionfs.memory.remote.RemoteRegions;
 import io.regionfs.memory.replication.Replicator;
@@ -37,7 +37,7 @@ public record CacheHost(
     Replicator replicator,
     Regions regions,
     RemoteRegions peers,
-    Origins origins,
+    OriginReader origins,
     boolean lends,
     @Nullable DiskCache disk) {
   Environment environment() {

@@ -9,7 +9,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.threads.FlightWindow.Flight;
 import io.regionfs.caching.copies.CachedCopy;
-import io.regionfs.memory.Origins.Range;
+import io.regionfs.memory.OriginReader.Range;
 import io.regionfs.memory.TransferBuffer;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;

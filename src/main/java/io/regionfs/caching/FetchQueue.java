@@ -8,7 +8,7 @@ import io.regionfs.base.threads.Environment;
 import io.regionfs.base.threads.FlightWindow;
 import io.regionfs.base.threads.FlightWindow.Flight;
 import io.regionfs.base.threads.Workers;
-import io.regionfs.memory.Origins;
+import io.regionfs.memory.OriginReader;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.function.Consumer;
@@ -56,7 +56,7 @@ final class FetchQueue {
 
   static FetchQueue ofCache(Environment environment, boolean bucket) {
     int processors = environment.processors();
-    int mostPieces = Origins.mostReadsAtOnce(processors);
+    int mostPieces = OriginReader.mostReadsAtOnce(processors);
     int batchPieces = bucket ? REQUEST_BYTES / PIECE_BYTES : 1;
     FlightWindow window =
         bucket

@@ -1,8 +1,8 @@
 package io.regionfs.caching;
 
 import io.regionfs.base.model.Attributes;
-import io.regionfs.base.posix.Memory;
-import io.regionfs.memory.Origins.Range;
+import io.regionfs.base.posix.RawMemory;
+import io.regionfs.memory.OriginReader.Range;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.SmallRead;
@@ -55,7 +55,7 @@ final class HomeSource implements PieceSource {
                 .get(file.inode())
             : null;
     if (all != null && all.length == length) {
-      Memory.put(target.address(), all, 0, length);
+      RawMemory.put(target.address(), all, 0, length);
     } else {
       target.transfer(
           length,

@@ -4,16 +4,16 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.model.Attributes;
 import io.regionfs.base.model.BoundedMap;
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.caching.copies.CachedCopy;
 import io.regionfs.caching.disk.Claim;
 import io.regionfs.caching.disk.DiskCache;
 import io.regionfs.caching.disk.DiskCache.Outcome;
 import io.regionfs.caching.disk.PieceKey;
-import io.regionfs.memory.Origins;
-import io.regionfs.memory.Origins.Place;
-import io.regionfs.memory.Origins.Range;
+import io.regionfs.memory.OriginReader;
+import io.regionfs.memory.OriginReader.Place;
+import io.regionfs.memory.OriginReader.Range;
 import io.regionfs.proto.CacheCounts;
 import java.time.Duration;
 import java.time.Instant;
@@ -38,7 +38,7 @@ final class KeeperDisk {
   private static final int MOST_LOADS = 2;
 
   private final Environment environment;
-  private final Origins origins;
+  private final OriginReader originReader;
   private final Keepers keepers;
   private final DiskCache disk;
 
@@ -75,15 +75,15 @@ final class KeeperDisk {
   private final class RecentFile {
     final Lock asking = environment.newLock();
 
-    /** As {@link Origins#identify}; null until the origin has confirmed the version. */
+    /** As {@link OriginReader#identify}; null until the origin has confirmed the version. */
     volatile @Nullable Long sample;
 
     volatile boolean missed;
   }
 
-  KeeperDisk(Environment environment, Origins origins, Keepers keepers, DiskCache disk) {
+  KeeperDisk(Environment environment, OriginReader originReader, Keepers keepers, DiskCache disk) {
     this.environment = environment;
-    this.origins = origins;
+    this.originReader = originReader;
     this.keepers = keepers;
     this.disk = disk;
     this.session = environment.random().nextLong();
@@ -166,7 +166,7 @@ final class KeeperDisk {
     final boolean sampled;
 
     Piece(Attributes file, int index, long since) throws InterruptedException {
-      Place place = origins.placeOf(file.inode());
+      Place place = originReader.placeOf(file.inode());
       this.file = file;
       this.index = index;
       this.length = CachedCopy.lengthOf(file, index);
@@ -196,7 +196,7 @@ final class KeeperDisk {
       try {
         Long sample = state.sample;
         if (sample == null) {
-          sample = origins.identify(file, Duration.ofNanos(environment.nanos() - since));
+          sample = originReader.identify(file, Duration.ofNanos(environment.nanos() - since));
           state.sample = sample;
         }
         return sample;
@@ -234,7 +234,7 @@ final class KeeperDisk {
     }
 
     boolean store(long until, ObjLongConsumer<Range> origin) throws InterruptedException {
-      long address = Memory.allocate(length);
+      long address = RawMemory.allocate(length);
       try {
         // A queue that programs have filled meanwhile drops the piece.
         for (int loads = 0; !isStored(address); loads++) {
@@ -246,7 +246,7 @@ final class KeeperDisk {
         }
         return true;
       } finally {
-        Memory.free(address);
+        RawMemory.free(address);
       }
     }
 
@@ -301,13 +301,14 @@ final class KeeperDisk {
         if (range.length() == length) {
           load(range.until(), address, origin);
         } else {
-          whole = Memory.allocate(length);
+          whole = RawMemory.allocate(length);
           load(range.until(), whole, origin);
-          Memory.copy(whole + range.offset() - CachedCopy.startOf(index), address, range.length());
+          RawMemory.copy(
+              whole + range.offset() - CachedCopy.startOf(index), address, range.length());
         }
         return true;
       } finally {
-        Memory.free(whole);
+        RawMemory.free(whole);
         loading.remove(key);
         own.complete(null);
       }

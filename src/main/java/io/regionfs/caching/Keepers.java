@@ -6,7 +6,7 @@ import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.caching.copies.CachedCopy;
-import io.regionfs.memory.Origins;
+import io.regionfs.memory.OriginReader;
 import io.regionfs.metadata.ClusterNode;
 import java.util.Comparator;
 import java.util.List;
@@ -61,7 +61,7 @@ final class Keepers {
 
   private long lookUp(InodeId file) {
     try {
-      Origins.Place place = host.origins().placeOf(file);
+      OriginReader.Place place = host.origins().placeOf(file);
       return place.keepersByPath() ? hash(place.path()) | 1 : 0;
     } catch (FsException e) {
       if (e.errno() != Errno.ESTALE) {

@@ -1,7 +1,7 @@
 package io.regionfs.caching;
 
 import io.regionfs.base.model.Attributes;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.TransferBuffer;
 import io.regionfs.net.rpc.Payload;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -45,7 +45,7 @@ final class LoosePiece implements PieceTarget, TransferBuffer {
 
   @Override
   public void transfer(int length, Consumer<TransferBuffer> read) {
-    pool.withBuffer(read.andThen(buffer -> Memory.copy(buffer.address(), address(), length)));
+    pool.withBuffer(read.andThen(buffer -> RawMemory.copy(buffer.address(), address(), length)));
   }
 
   @Override

@@ -4,7 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.model.Attributes;
 import io.regionfs.caching.copies.CachedCopy;
 import io.regionfs.caching.copies.PieceClaim;
-import io.regionfs.memory.Origins.Range;
+import io.regionfs.memory.OriginReader.Range;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.net.rpc.Payload;
 import java.util.LinkedHashSet;

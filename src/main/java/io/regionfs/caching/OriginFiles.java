@@ -9,15 +9,15 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.ExtentSet;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.caching.copies.CachedCopies;
 import io.regionfs.caching.copies.CachedCopy;
 import io.regionfs.caching.disk.DiskCache;
 import io.regionfs.memory.ByteCounts;
 import io.regionfs.memory.Holes;
-import io.regionfs.memory.Origins;
-import io.regionfs.memory.Origins.Range;
+import io.regionfs.memory.OriginReader;
+import io.regionfs.memory.OriginReader.Range;
 import io.regionfs.metadata.Metadata;
 import io.regionfs.proto.CacheCounts;
 import java.time.Duration;
@@ -48,7 +48,7 @@ public final class OriginFiles {
   private static final int MOST_MAPPED_FILES = 4096;
 
   private final Environment environment;
-  private final Origins origins;
+  private final OriginReader originReader;
   private final Metadata metadata;
   private final CachedCopies cached;
   private final CacheHost host;
@@ -74,13 +74,13 @@ public final class OriginFiles {
 
   OriginFiles(CacheHost host, FetchPool pool, Keepers keepers) {
     this.environment = host.environment();
-    this.origins = host.origins();
+    this.originReader = host.origins();
     this.metadata = host.metadata();
     this.cached = host.cached();
     this.host = host;
     this.pool = pool;
     DiskCache own = host.disk();
-    this.disk = own == null ? null : new KeeperDisk(environment, origins, keepers, own);
+    this.disk = own == null ? null : new KeeperDisk(environment, originReader, keepers, own);
   }
 
   @Nullable KeeperDisk disk() {
@@ -94,7 +94,7 @@ public final class OriginFiles {
 
   /** How long a read of the file may wait for peers and its origin together. */
   long patienceNanos(Attributes file) {
-    Duration timeout = file.hasOrigin() ? origins.timeout() : null;
+    Duration timeout = file.hasOrigin() ? originReader.timeout() : null;
     return timeout == null ? Long.MAX_VALUE : timeout.toNanos();
   }
 
@@ -106,12 +106,12 @@ public final class OriginFiles {
   void checkVersion(Attributes file, long since) {
     Duration waited = Duration.ofNanos(environment.nanos() - since);
     if (hasUnknownHoles(file)) {
-      onMapped(file.inode(), origins.prepareAndMap(file.inode(), waited));
+      onMapped(file.inode(), originReader.prepareAndMap(file.inode(), waited));
     } else if (file.size() <= CachedCopy.PIECE_BYTES
-        && origins.placeOf(file.inode()).keepersByPath()) {
-      var _ = origins.identify(file, waited); // its bytes may be on a disk
+        && originReader.placeOf(file.inode()).keepersByPath()) {
+      var _ = originReader.identify(file, waited); // its bytes may be on a disk
     } else {
-      origins.prepare(file.inode(), waited);
+      originReader.prepare(file.inode(), waited);
     }
   }
 
@@ -123,13 +123,13 @@ public final class OriginFiles {
     long offset = range.offset();
     ExtentSet data = holesOf(file).dataIn(offset, offset + range.length());
     if (data.bytes() < range.length()) {
-      Memory.fill(address, range.length(), (byte) 0);
+      RawMemory.fill(address, range.length(), (byte) 0);
     }
     data.forEach(
         0,
         Long.MAX_VALUE,
         (from, to) ->
-            origins.read(
+            originReader.read(
                 file.inode(),
                 new Range(from, (int) (to - from), range.until()),
                 address + from - offset,
@@ -139,7 +139,7 @@ public final class OriginFiles {
 
   /** Whether a file that {@link #checkVersion} has refused can be read as one that grows. */
   boolean isGrowing(Attributes file) {
-    return origins.prepareGrowing(file.inode());
+    return originReader.prepareGrowing(file.inode());
   }
 
   /** Whether {@link #checkVersion} may find some. */
@@ -147,7 +147,7 @@ public final class OriginFiles {
     return file.hasOrigin()
         && file.size() > CachedCopy.PIECE_BYTES
         && !isMapped(file.inode())
-        && !origins.isBucket(host.cacheOf(file.inode()));
+        && !originReader.isBucket(host.cacheOf(file.inode()));
   }
 
   private synchronized boolean isMapped(InodeId file) {
@@ -246,7 +246,7 @@ public final class OriginFiles {
             .setMisses(own.misses.sum())
             .setOpenedBytes(own.opened.sum())
             .setReadBytes(own.read.sum()));
-    origins.troubles().forEach((top, text) -> of.apply(top).setUnreachable(text));
+    originReader.troubles().forEach((top, text) -> of.apply(top).setUnreachable(text));
     if (disk != null) {
       disk.count(of);
     }

@@ -6,11 +6,11 @@ import io.regionfs.base.model.Attributes;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.NodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.caching.copies.CachedCopy;
+import io.regionfs.memory.OriginReader;
+import io.regionfs.memory.OriginReader.Range;
 import io.regionfs.memory.OriginRegion;
-import io.regionfs.memory.Origins;
-import io.regionfs.memory.Origins.Range;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.SmallRead;
 import io.regionfs.net.rpc.Payload;
@@ -31,7 +31,7 @@ final class OriginSource implements PieceSource {
   private final AtomicInteger reading = new AtomicInteger();
 
   /**
-   * @param tolerant whether it reads as {@link Origins#readTolerantly} does
+   * @param tolerant whether it reads as {@link OriginReader#readTolerantly} does
    */
   OriginSource(FetchContext context, Attributes file, long ticket, boolean tolerant) {
     this.tolerant = tolerant;
@@ -99,13 +99,13 @@ final class OriginSource implements PieceSource {
     if (range.offset() >= CachedCopy.PIECE_BYTES) {
       missed.set(true); // the read of the first piece has counted the miss
     }
-    long address = Memory.allocate(range.length());
+    long address = RawMemory.allocate(range.length());
     try {
       return readOwnDisk(range, address, context.environment().nanos())
-          ? UnsafeByteOperations.unsafeWrap(Memory.bytes(address, range.length()))
+          ? UnsafeByteOperations.unsafeWrap(RawMemory.bytes(address, range.length()))
           : ByteString.EMPTY;
     } finally {
-      Memory.free(address);
+      RawMemory.free(address);
     }
   }
 

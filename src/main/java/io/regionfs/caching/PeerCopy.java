@@ -4,7 +4,7 @@ import io.regionfs.base.model.Attributes;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.NodeId;
-import io.regionfs.memory.Origins.Range;
+import io.regionfs.memory.OriginReader.Range;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.Region;
 import io.regionfs.proto.CacheReply;

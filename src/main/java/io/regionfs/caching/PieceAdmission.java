@@ -9,8 +9,8 @@ import io.regionfs.caching.copies.CachedCopies;
 import io.regionfs.caching.copies.CachedCopy;
 import io.regionfs.caching.copies.PieceClaim;
 import io.regionfs.caching.copies.PieceClaim.Reason;
-import io.regionfs.memory.Origins.Range;
-import io.regionfs.memory.store.files.Pages;
+import io.regionfs.memory.OriginReader.Range;
+import io.regionfs.memory.store.files.TmpfsPages;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -221,7 +221,7 @@ final class PieceAdmission {
       boolean earned =
           size <= PAID_BYTES
               || (end - run <= start && run >= size / 4)
-              || history.onMiss(file.inode(), piece, Pages.up(read)) > Pages.up(size);
+              || history.onMiss(file.inode(), piece, TmpfsPages.up(read)) > TmpfsPages.up(size);
       if (admit(
           file,
           piece,

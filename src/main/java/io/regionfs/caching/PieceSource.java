@@ -1,7 +1,7 @@
 package io.regionfs.caching;
 
 import io.regionfs.base.model.Attributes;
-import io.regionfs.memory.Origins.Range;
+import io.regionfs.memory.OriginReader.Range;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.SmallRead;
 import io.regionfs.net.rpc.Payload;

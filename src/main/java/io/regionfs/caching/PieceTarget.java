@@ -1,6 +1,6 @@
 package io.regionfs.caching;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.TransferBuffer;
 import io.regionfs.net.rpc.Payload;
 import java.util.function.Consumer;
@@ -32,7 +32,7 @@ interface PieceTarget {
       try (Payload bytes = new Payload(length)) {
         boolean arrived = call.test(bytes);
         if (arrived) {
-          Memory.copy(bytes.address(), buffer.address(), length);
+          RawMemory.copy(bytes.address(), buffer.address(), length);
         }
         return arrived;
       }

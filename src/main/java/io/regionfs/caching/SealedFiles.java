@@ -4,7 +4,7 @@ import com.google.errorprone.annotations.MustBeClosed;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.regionfs.base.model.Attributes;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.SealedCache;
@@ -70,7 +70,7 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
       return new OriginSource(context, file, 0, false).readDiskForPeer(range);
     }
     byte[] bytes = new byte[range.getLength()];
-    ReadSink sink = (address, length) -> Memory.get(address, bytes, 0, length);
+    ReadSink sink = (address, length) -> RawMemory.get(address, bytes, 0, length);
     try (Region region = open(file)) {
       if (range.getOpens()) {
         region.prepare(false);

@@ -5,12 +5,12 @@ import io.regionfs.base.model.Attributes;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.NodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.caching.copies.CachedCopies;
 import io.regionfs.caching.copies.CachedCopy;
 import io.regionfs.memory.BackingFile;
 import io.regionfs.memory.Holes;
-import io.regionfs.memory.Origins.Range;
+import io.regionfs.memory.OriginReader.Range;
 import io.regionfs.memory.ReadOnlyRegion;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.TransferBuffer;
@@ -84,14 +84,14 @@ final class SealedRegion extends ReadOnlyRegion {
   }
 
   @Override
-  public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
-    read(new Range(offset, readable(offset, length, staging)), staging, sink, false);
+  public void read(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
+    read(new Range(offset, readable(offset, length, bounceBuffer)), bounceBuffer, sink, false);
   }
 
   @Override
-  public void readPages(long offset, int length, TransferBuffer staging, ReadSink sink) {
-    int count = readable(offset, length, staging);
-    read(new Range(offset, count), staging, sink, true);
+  public void readPages(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
+    int count = readable(offset, length, bounceBuffer);
+    read(new Range(offset, count), bounceBuffer, sink, true);
     if (file.size() >= CachedCopy.PIECE_BYTES) {
       paged = true;
       cached.onPaged(file, offset, count);
@@ -104,16 +104,16 @@ final class SealedRegion extends ReadOnlyRegion {
   /**
    * @param lends whether the sink may get a copy's own memory, as {@link CachedCopy#lend} says
    */
-  private void read(Range range, TransferBuffer staging, ReadSink program, boolean lends) {
+  private void read(Range range, TransferBuffer bounceBuffer, ReadSink program, boolean lends) {
     if (range.length() == 0) {
-      program.accept(staging.address(), 0);
+      program.accept(bounceBuffer.address(), 0);
       return;
     }
     countMiss();
     ReadSink sink = counting(program);
     if (tolerant.get() == null) {
       try {
-        readPieces(range, upstream, staging, sink, lends);
+        readPieces(range, upstream, bounceBuffer, sink, lends);
         return;
       } catch (FsException e) {
         if (e.errno() != Errno.ESTALE || !mayTolerate) {
@@ -121,7 +121,7 @@ final class SealedRegion extends ReadOnlyRegion {
         }
       }
     }
-    readPieces(range, beginTolerating(), staging, sink, lends);
+    readPieces(range, beginTolerating(), bounceBuffer, sink, lends);
   }
 
   private ReadSink counting(ReadSink sink) {
@@ -142,7 +142,7 @@ final class SealedRegion extends ReadOnlyRegion {
   }
 
   private void readPieces(
-      Range range, Upstream from, TransferBuffer staging, ReadSink sink, boolean lends) {
+      Range range, Upstream from, TransferBuffer bounceBuffer, ReadSink sink, boolean lends) {
     boolean admits = from.equals(upstream);
     if (loose != null
         && loose.lend(range, admits && admission.isLoose(file, range) ? from : null, sink, lends)) {
@@ -166,20 +166,22 @@ final class SealedRegion extends ReadOnlyRegion {
         await(CachedCopy.pieceAt(start), lends);
       }
       if (holes.cover(start, part.length())) {
-        Memory.fill(staging.address(), part.length(), (byte) 0);
-      } else if (!lendCopy(part, staging, direct ? sink : ReadSink.into(staging, part.length()))) {
-        from.read(part, new PieceTarget.Buffer(staging));
+        RawMemory.fill(bounceBuffer.address(), part.length(), (byte) 0);
+      } else if (!lendCopy(
+          part, bounceBuffer, direct ? sink : ReadSink.into(bounceBuffer, part.length()))) {
+        from.read(part, new PieceTarget.Buffer(bounceBuffer));
       } else if (direct) {
         return;
       }
       if (start > offset) {
-        Memory.copy(staging.address(), staging.address() + start - offset, part.length());
+        RawMemory.copy(
+            bounceBuffer.address(), bounceBuffer.address() + start - offset, part.length());
       }
     }
     if (peek && from.hasReadOrigin()) {
       peekMissed.set(true);
     }
-    sink.accept(staging.address(), range.length());
+    sink.accept(bounceBuffer.address(), range.length());
   }
 
   /**
@@ -191,9 +193,9 @@ final class SealedRegion extends ReadOnlyRegion {
   }
 
   /** As {@link CachedCopy#lend}, for a piece that is present now. */
-  private boolean lendCopy(Range range, TransferBuffer staging, ReadSink sink) {
+  private boolean lendCopy(Range range, TransferBuffer bounceBuffer, ReadSink sink) {
     CachedCopy copy = cached.find(file);
-    if (copy == null || !copy.lend(range.offset(), range.length(), staging, sink)) {
+    if (copy == null || !copy.lend(range.offset(), range.length(), bounceBuffer, sink)) {
       return false;
     }
     cached.onRead(copy, CachedCopy.pieceAt(range.offset()), range.length());

@@ -10,7 +10,7 @@ import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.Regions;
 import io.regionfs.memory.TransferBuffer;
-import io.regionfs.memory.store.files.Pages;
+import io.regionfs.memory.store.files.TmpfsPages;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -51,7 +51,7 @@ final class SparseCopy {
   }
 
   private void writeData(long offset, TransferBuffer buffer, int length) {
-    ExtentSet data = Pages.withData(buffer.address(), length);
+    ExtentSet data = TmpfsPages.withData(buffer.address(), length);
     data.forEach(
         0,
         length,
@@ -63,7 +63,8 @@ final class SparseCopy {
   private void allocateUpTo(long bytes) {
     for (Zeros zeros : skipped) {
       for (long done = 0, step; done < zeros.length; done += step) {
-        step = Math.min(zeros.length - done, Pages.down(bytes - target.stat().allocatedBytes()));
+        step =
+            Math.min(zeros.length - done, TmpfsPages.down(bytes - target.stat().allocatedBytes()));
         if (step <= 0) {
           return;
         }

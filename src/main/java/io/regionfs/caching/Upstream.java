@@ -7,7 +7,7 @@ import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.caching.copies.CachedCopy;
-import io.regionfs.memory.Origins.Range;
+import io.regionfs.memory.OriginReader.Range;
 import io.regionfs.memory.SmallRead;
 import io.regionfs.proto.CachedAt;
 import java.util.ArrayList;

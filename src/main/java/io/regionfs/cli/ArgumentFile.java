@@ -2,7 +2,7 @@ package io.regionfs.cli;
 
 import io.regionfs.base.model.UserInput;
 import io.regionfs.base.posix.TextFiles;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -43,7 +43,7 @@ final class ArgumentFile {
       content = in.readNBytes(MOST_BYTES + 1);
     } catch (IOException e) {
       throw new IllegalArgumentException(
-          "cannot read the arguments in " + file + ": " + Directories.reason(e), e);
+          "cannot read the arguments in " + file + ": " + DefaultDirectories.reason(e), e);
     }
     if (content.length > MOST_BYTES) {
       throw new IllegalArgumentException(file + " is too large for a file of arguments");
@@ -85,7 +85,8 @@ final class ArgumentFile {
 
   /** Returns where the word ends. */
   private int addWord(String line, int start) {
-    // In a list of mount options, double quotes keep the commas of a value: MountWords needs them.
+    // In a list of mount options, double quotes keep the commas of a value: GenericMountOptions
+    // needs them.
     boolean isList = lastWord().equals("-o") || line.startsWith("-o", start);
     StringBuilder word = new StringBuilder();
     int at = start;

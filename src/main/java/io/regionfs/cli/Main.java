@@ -3,7 +3,7 @@ package io.regionfs.cli;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.Release;
 import io.regionfs.base.model.UserInput;
-import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.ShellQuoting;
 import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.cli.bench.BenchCommand;
 import io.regionfs.cli.bench.FabricCommand;
@@ -54,7 +54,7 @@ import io.regionfs.cli.up.AgentCommand;
 import io.regionfs.cli.up.DownCommand;
 import io.regionfs.cli.up.RunCommand;
 import io.regionfs.cli.up.UpCommand;
-import io.regionfs.daemon.Launch;
+import io.regionfs.daemon.LaunchSpec;
 import io.regionfs.daemon.admin.CommandException;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -189,7 +189,7 @@ public final class Main implements Runnable {
   public static int execute(CommandLine program, String... arguments) {
     List<String> words = List.of(arguments);
     if (!words.contains(BackgroundProcess.OPTION)
-        && !words.contains(Launch.WAITER)) { // the launching process has read them
+        && !words.contains(LaunchSpec.WAITER)) { // the launching process has read them
       try {
         Arguments expanded = new Arguments(program, words);
         words = expanded.words();
@@ -262,10 +262,10 @@ public final class Main implements Runnable {
     if (e instanceof UnmatchedArgumentException unmatched) {
       String word = unmatched.getUnmatched().get(0);
       if (unmatched.isUnknownOption()) {
-        return "unknown option " + ShellWords.quote(word) + Hints.forOption(word, command);
+        return "unknown option " + ShellQuoting.quote(word) + Hints.forOption(word, command);
       }
       return command.subcommands().isEmpty()
-          ? "one argument too many: " + ShellWords.quote(word)
+          ? "one argument too many: " + ShellQuoting.quote(word)
           : unknownCommand(word, command);
     }
     boolean isOfHelp = String.valueOf(e.getMessage()).startsWith("Unknown subcommand");
@@ -273,7 +273,7 @@ public final class Main implements Runnable {
   }
 
   private static String unknownCommand(String word, CommandSpec parent) {
-    return "unknown command " + ShellWords.quote(word) + Hints.forCommand(word, parent);
+    return "unknown command " + ShellQuoting.quote(word) + Hints.forCommand(word, parent);
   }
 
   private static int failed(Exception e, CommandLine command) {

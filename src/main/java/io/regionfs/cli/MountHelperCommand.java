@@ -2,7 +2,7 @@ package io.regionfs.cli;
 
 import io.regionfs.cli.help.ManPage;
 import io.regionfs.cli.output.ExitCodes;
-import io.regionfs.daemon.options.MountWords;
+import io.regionfs.daemon.options.GenericMountOptions;
 import java.io.PrintWriter;
 import java.io.Writer;
 import java.util.ArrayList;
@@ -77,7 +77,7 @@ final class MountHelperCommand implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    boolean remount = MountWords.split(options).contains("remount");
+    boolean remount = GenericMountOptions.split(options).contains("remount");
     List<String> arguments = new ArrayList<>(List.of(remount ? "restart" : "mount"));
     if (!remount && !ALONE.contains(source)) {
       arguments.add("--meta=" + source);

@@ -3,7 +3,7 @@ package io.regionfs.cli;
 import io.regionfs.cli.meta.MetaCommand;
 import io.regionfs.daemon.MetaDaemon;
 import io.regionfs.daemon.meta.MetaOptions;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
@@ -32,7 +32,7 @@ public final class TrainingHost {
             .commandLine()
             .getCommand();
     MetaOptions options = command.options();
-    Directories.makePrivate(options.stateDirectory());
+    DefaultDirectories.makePrivate(options.stateDirectory());
     try (var _ = MetaDaemon.start(options)) {
       System.in.readAllBytes();
       Main.main(Arrays.copyOfRange(arguments, mount, arguments.length));

@@ -1,6 +1,6 @@
 package io.regionfs.client;
 
-import io.regionfs.base.model.SocketName;
+import io.regionfs.base.model.SocketAddressText;
 import io.regionfs.base.model.UserInput;
 import java.io.IOException;
 import java.net.DatagramSocket;
@@ -28,7 +28,7 @@ public final class Addresses {
   /** HOST[:PORT] of a service, which is resolved now, or dns:NAME[:PORT]. */
   public static InetSocketAddress service(String text) {
     String stripped = withoutPath(UserInput.strip(text));
-    return withDefaultPort(SocketName.named(stripped).orElseGet(() -> parse(stripped)));
+    return withDefaultPort(SocketAddressText.named(stripped).orElseGet(() -> parse(stripped)));
   }
 
   /** NFS and Ceph write HOST:/PATH. */
@@ -149,7 +149,7 @@ public final class Addresses {
   /** The address of this host at which the peer can reach it. */
   public static InetAddress towards(InetSocketAddress peer) throws IOException {
     try (DatagramSocket socket = new DatagramSocket()) {
-      socket.connect(SocketName.resolve(peer)); // sends nothing: it only asks for the route
+      socket.connect(SocketAddressText.resolve(peer)); // sends nothing: it only asks for the route
       return socket.getLocalAddress();
     } catch (IOException | RuntimeException e) {
       throw new IOException("no route to " + text(peer) + ": " + e.getMessage(), e);
@@ -191,7 +191,7 @@ public final class Addresses {
   }
 
   public static String text(InetSocketAddress address) {
-    return SocketName.of(address);
+    return SocketAddressText.of(address);
   }
 
   /** The name of this host. */

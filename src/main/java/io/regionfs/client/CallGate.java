@@ -2,7 +2,7 @@ package io.regionfs.client;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.net.rpc.ClusterMember;
-import io.regionfs.net.rpc.Refusal;
+import io.regionfs.net.rpc.ErrorReplies;
 import io.regionfs.net.rpc.RpcHandler;
 import io.regionfs.net.rpc.RpcResponder;
 import io.regionfs.net.verbs.FabricListener;
@@ -37,9 +37,9 @@ record CallGate(ClusterMember self, FabricListener memory, AcceptedLanes lanes) 
     long ticket = request.getTicket();
     if (request.hasAddressee() && !self.is(request.getAddressee())) {
       int meant = request.getAddressee().getNode();
-      responder.reply(Refusal.misdirected("another host has the address of node " + meant));
+      responder.reply(ErrorReplies.misdirected("another host has the address of node " + meant));
     } else if (ticket != 0 && !memory.honours(ticket)) {
-      responder.reply(Refusal.fenced());
+      responder.reply(ErrorReplies.fenced());
     } else if (request.hasLane()) {
       admitLane(request, responder);
     } else if (request.hasIntroduction()) {
@@ -56,9 +56,9 @@ record CallGate(ClusterMember self, FabricListener memory, AcceptedLanes lanes) 
       responder.reply(
           ticket != 0
               ? Reply.getDefaultInstance()
-              : Refusal.of(Errno.EROFS, "a read-only host fences nobody"));
+              : ErrorReplies.of(Errno.EROFS, "a read-only host fences nobody"));
     } else if (ticket != 0 && !memory.assign(ticket, sender.getNode(), sender.getIncarnation())) {
-      responder.reply(Refusal.fenced());
+      responder.reply(ErrorReplies.fenced());
     } else {
       var _ =
           memory
@@ -80,7 +80,7 @@ record CallGate(ClusterMember self, FabricListener memory, AcceptedLanes lanes) 
         lasts && isNew && lanes.tryAdd(request.getTicket(), lane.getTicket(), lane.getMayRefuse());
     // Asked again, because a fence of the sender may have come before the lane was assigned.
     if (!lasts || !memory.honours(request.getTicket())) {
-      responder.reply(Refusal.fenced());
+      responder.reply(ErrorReplies.fenced());
       return;
     }
     LaneReply.Builder answer =

@@ -18,7 +18,7 @@ import io.regionfs.memory.remote.RemoteRegions;
 import io.regionfs.metadata.client.Membership;
 import io.regionfs.metadata.client.MetadataClient;
 import io.regionfs.net.auth.ClusterSecret;
-import io.regionfs.net.rpc.Refusal;
+import io.regionfs.net.rpc.ErrorReplies;
 import io.regionfs.net.rpc.RpcServer;
 import io.regionfs.net.verbs.Fabric;
 import io.regionfs.net.verbs.FabricListener;
@@ -54,7 +54,7 @@ public final class ClusterClient implements AutoCloseable {
    */
   private static final Duration SILENCE = Duration.ofSeconds(6);
 
-  private final Lifetimes lifetimes = new Lifetimes();
+  private final ResourceCloser closer = new ResourceCloser();
   private final AtomicBoolean closed = new AtomicBoolean();
   private volatile Runnable first = () -> {};
   private final Thread atExit = new Thread(this::close, "regionfs-exit");
@@ -68,16 +68,15 @@ public final class ClusterClient implements AutoCloseable {
     boolean joined = false;
     try {
       InetAddress address = Addresses.towards(options.metadata());
-      Transports transports = openTransports(lifetimes, address, options);
+      Transports transports = openTransports(closer, address, options);
       Fabric fabric = transports.fabric();
       ServiceProbe.awaitService(transports.calls(), options.metadata(), SILENCE);
       MetadataClient metadata = transports.metadata(options.metadata());
       lent =
-          lifetimes.add(
-              "lent buffers", new LentBuffers(transports.environment(), fabric, metadata));
+          closer.add("lent buffers", new LentBuffers(transports.environment(), fabric, metadata));
 
       regions =
-          lifetimes.add(
+          closer.add(
               "regions",
               new RemoteRegions(
                   transports.environment(),
@@ -86,12 +85,11 @@ public final class ClusterClient implements AutoCloseable {
                   transports.calls(),
                   transports.remoteOptions()));
       OwnLockUses locks = new OwnLockUses(metadata, regions::wordWaiters);
-      session =
-          lifetimes.add("membership", join(transports, address, metadata, lent, locks, options));
+      session = closer.add("membership", join(transports, address, metadata, lent, locks, options));
       ClusterRegions all = new ClusterRegions(regions.environment(), regions, metadata);
       all.appendIds().node(session.node());
       all.loadBy(
-          lifetimes.add(
+          closer.add(
               "origins",
               new OriginClient(
                   transports.environment(),
@@ -110,7 +108,7 @@ public final class ClusterClient implements AutoCloseable {
       joined = true;
     } finally {
       if (!joined) {
-        lifetimes.close();
+        closer.close();
       }
     }
   }
@@ -139,14 +137,14 @@ public final class ClusterClient implements AutoCloseable {
   }
 
   private static Transports openTransports(
-      Lifetimes lifetimes, InetAddress address, ClientOptions options) throws IOException {
+      ResourceCloser closer, InetAddress address, ClientOptions options) throws IOException {
     ClusterSecret secret = ClusterSecret.in(options.secretFile());
     if (secret.isOfReadOnlyHost() && !options.readOnly()) {
       throw new IOException(
           options.secretFile() + " is the secret of read-only hosts: join read-only");
     }
     FabricSelection selection = ProcessDevice.choose(options, address, secret);
-    return Transports.open(lifetimes, selection, secret, options.readOnly(), options.timeout());
+    return Transports.open(closer, selection, secret, options.readOnly(), options.timeout());
   }
 
   /** Listens for recalls and for what other hosts ask of lent buffers, and joins. */
@@ -192,7 +190,7 @@ public final class ClusterClient implements AutoCloseable {
         ? Reply.newBuilder()
             .setActivity(Activity.newBuilder().setLocks(locks.answer(query.getLocks())))
             .build()
-        : Refusal.of(Errno.ENXIO, "a program without a mount is here");
+        : ErrorReplies.of(Errno.ENXIO, "a program without a mount is here");
   }
 
   /** Does what the metadata service asks of this program. */
@@ -255,7 +253,7 @@ public final class ClusterClient implements AutoCloseable {
       return;
     }
     first.run();
-    lifetimes.close();
+    closer.close();
     if (!Thread.currentThread().equals(atExit)) {
       try {
         Runtime.getRuntime().removeShutdownHook(atExit);

@@ -7,14 +7,14 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.RegionStat;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.memory.MappedMemory;
 import io.regionfs.memory.OffsetChecks;
-import io.regionfs.memory.Slot;
+import io.regionfs.memory.SlotLayout;
 import io.regionfs.memory.WordCall;
 import io.regionfs.memory.WordChange;
 import io.regionfs.memory.words.WordMessages;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.net.verbs.Access;
 import io.regionfs.net.verbs.Fabric;
 import io.regionfs.net.verbs.RegisteredMemory;
@@ -56,8 +56,8 @@ final class LentBuffer implements AutoCloseable {
   private final long address;
   private final long size;
   private final long id = ThreadLocalRandom.current().nextLong();
-  private final ByteBuffer slotMemory = ByteBuffer.allocateDirect(Slot.BYTES);
-  private final long slotAddress = Memory.addressOf(slotMemory);
+  private final ByteBuffer slotMemory = ByteBuffer.allocateDirect(SlotLayout.BYTES);
+  private final long slotAddress = RawMemory.addressOf(slotMemory);
   private final Fabric fabric;
 
   /** Those for hosts that may not write are made when the first such host asks. */
@@ -82,13 +82,13 @@ final class LentBuffer implements AutoCloseable {
   @MustBeClosed
   LentBuffer(ByteBuffer memory, Fabric fabric) throws IOException {
     this.memory = memory;
-    this.address = Memory.addressOf(memory);
+    this.address = RawMemory.addressOf(memory);
     this.size = memory.capacity();
-    long now = Slot.nanos(Instant.now());
-    Memory.putLongVolatile(slotAddress + Slot.SIZE, Slot.word(1, size));
-    Memory.putLongVolatile(slotAddress + Slot.MTIME, now);
-    Memory.putLongVolatile(slotAddress + Slot.CTIME, now);
-    Memory.putLongVolatile(slotAddress + Slot.ALLOCATED, size);
+    long now = SlotLayout.nanos(Instant.now());
+    RawMemory.putLongVolatile(slotAddress + SlotLayout.SIZE, SlotLayout.word(1, size));
+    RawMemory.putLongVolatile(slotAddress + SlotLayout.MTIME, now);
+    RawMemory.putLongVolatile(slotAddress + SlotLayout.CTIME, now);
+    RawMemory.putLongVolatile(slotAddress + SlotLayout.ALLOCATED, size);
     this.fabric = fabric;
     keys.put(Access.REMOTE_WRITE, register(Access.REMOTE_WRITE));
   }
@@ -104,7 +104,7 @@ final class LentBuffer implements AutoCloseable {
         long length = Math.min(part, size - at);
         registrations.add(fabric.register(address + at, length, access));
       }
-      Keys made = new Keys(registrations, fabric.register(slotAddress, Slot.BYTES, access));
+      Keys made = new Keys(registrations, fabric.register(slotAddress, SlotLayout.BYTES, access));
       done = true;
       return made;
     } finally {
@@ -130,15 +130,15 @@ final class LentBuffer implements AutoCloseable {
 
   /** The inode is known once the file has been made. Before that, nobody asks. */
   void inode(InodeId inode) {
-    Memory.putLongVolatile(slotAddress + Slot.INODE, inode.value());
+    RawMemory.putLongVolatile(slotAddress + SlotLayout.INODE, inode.value());
   }
 
   RegionStat stat() {
-    return new RegionStat(size, size, time(Slot.MTIME), time(Slot.CTIME));
+    return new RegionStat(size, size, time(SlotLayout.MTIME), time(SlotLayout.CTIME));
   }
 
   private Instant time(int word) {
-    return Slot.instant(Memory.getLongVolatile(slotAddress + word));
+    return SlotLayout.instant(RawMemory.getLongVolatile(slotAddress + word));
   }
 
   /**
@@ -151,7 +151,7 @@ final class LentBuffer implements AutoCloseable {
     HomeReply.Builder reply = HomeReply.newBuilder();
     switch (call.getCallCase()) {
       case ATTACH -> reply.setAttached(attached(call, keysFor(access).slot()));
-      case STAT, TRIM, SET_TIMES -> reply.setStat(Messages.settle(inodeOf(call), stat()));
+      case STAT, TRIM, SET_TIMES -> reply.setStat(ProtoConversions.settle(inodeOf(call), stat()));
       case DESCRIBE -> reply.setReport(report());
       case SEEK -> reply.setOffset(seek(call.getSeek()));
       case EXPOSE -> reply.setExposures(expose(call.getExpose(), access));
@@ -186,7 +186,7 @@ final class LentBuffer implements AutoCloseable {
         .setSlotKey(slot.remoteKey())
         .setGeneration(id)
         .setRegion(id)
-        .setStat(Messages.settle(inodeOf(call), stat()))
+        .setStat(ProtoConversions.settle(inodeOf(call), stat()))
         .setSizeSwap(SizeSwap.SIZE_SWAP_BY_CALL)
         .build();
   }
@@ -247,15 +247,15 @@ final class LentBuffer implements AutoCloseable {
           throw new FsException(
               Errno.EPERM, "the file is memory of a program, so it keeps its size of " + size);
         }
-        reply.setStat(Messages.settle(inodeOf(call), stat()));
+        reply.setStat(ProtoConversions.settle(inodeOf(call), stat()));
       }
       case ALLOCATE -> {
         allocate(call.getAllocate());
-        reply.setStat(Messages.settle(inodeOf(call), stat()));
+        reply.setStat(ProtoConversions.settle(inodeOf(call), stat()));
       }
       case GROW -> {
         requireWithin(call.getGrow().getSize());
-        reply.setSizeWord(Memory.getLongVolatile(slotAddress + Slot.SIZE));
+        reply.setSizeWord(RawMemory.getLongVolatile(slotAddress + SlotLayout.SIZE));
       }
       case STORE -> reply.setAppend(store(call.getStore()));
       case APPEND -> requireWithin(size + call.getAppend().getData().size());
@@ -296,7 +296,7 @@ final class LentBuffer implements AutoCloseable {
     requirePages(MappedMemory.put(address + store.getOffset(), data));
     return AppendReply.newBuilder()
         .setOffset(store.getOffset())
-        .setSizeWord(Memory.getLongVolatile(slotAddress + Slot.SIZE))
+        .setSizeWord(RawMemory.getLongVolatile(slotAddress + SlotLayout.SIZE))
         .build();
   }
 
@@ -306,7 +306,7 @@ final class LentBuffer implements AutoCloseable {
     WordCall call = WordMessages.call(message);
     WordChange change = call.change();
     if (change == null) {
-      return WordMessages.reply(message, Memory.getLongVolatile(addressOf(call)));
+      return WordMessages.reply(message, RawMemory.getLongVolatile(addressOf(call)));
     }
     Changed last = changes.get(AppendIds.laneOf(call.id()));
     if (last != null && last.id == call.id()) {
@@ -336,7 +336,7 @@ final class LentBuffer implements AutoCloseable {
   /** For a watch. EIO once the buffer is closed. */
   synchronized long load(WordCall call) {
     requireOpen();
-    return Memory.getLongVolatile(addressOf(call));
+    return RawMemory.getLongVolatile(addressOf(call));
   }
 
   private long addressOf(WordCall call) {
@@ -359,7 +359,7 @@ final class LentBuffer implements AutoCloseable {
   public synchronized void close() {
     if (!closed) {
       closed = true;
-      Memory.putLongVolatile(slotAddress + Slot.INODE, 0);
+      RawMemory.putLongVolatile(slotAddress + SlotLayout.INODE, 0);
       for (Keys some : keys.values()) {
         some.parts().forEach(RegisteredMemory::close);
         some.slot().close();

@@ -4,7 +4,7 @@ import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.base.model.Attributes;
 import io.regionfs.base.model.Caller;
 import io.regionfs.base.model.Errno;
-import io.regionfs.base.model.Exporter;
+import io.regionfs.base.model.ExportingProcess;
 import io.regionfs.base.model.FileType;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
@@ -19,7 +19,7 @@ import io.regionfs.memory.words.WordSubscriptions;
 import io.regionfs.memory.words.WordWatches;
 import io.regionfs.metadata.NewInode;
 import io.regionfs.metadata.client.MetadataClient;
-import io.regionfs.net.rpc.Refusal;
+import io.regionfs.net.rpc.ErrorReplies;
 import io.regionfs.net.rpc.RpcHandler;
 import io.regionfs.net.rpc.RpcResponder;
 import io.regionfs.net.verbs.Access;
@@ -113,7 +113,7 @@ final class LentBuffers implements RpcHandler, AutoCloseable {
     int pid = Math.toIntExact(ProcessHandle.current().pid());
     return new NewInode(directory, null, FileType.FILE, mode, caller)
         .home(self)
-        .endingWith(new Exporter(pid, Processes.startOf(pid)))
+        .endingWith(new ExportingProcess(pid, Processes.startOf(pid)))
         .linkable(true)
         .opened(true);
   }
@@ -146,7 +146,7 @@ final class LentBuffers implements RpcHandler, AutoCloseable {
     try {
       answer = answer(call, CallerAccess.of(request, responder));
     } catch (FsException e) {
-      responder.reply(Refusal.of(e));
+      responder.reply(ErrorReplies.of(e));
       return;
     }
     InodeId inode = new InodeId(call.getInode());

@@ -2,7 +2,7 @@ package io.regionfs.client;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.net.rpc.ClusterMember;
-import io.regionfs.net.rpc.Refusal;
+import io.regionfs.net.rpc.ErrorReplies;
 import io.regionfs.net.rpc.RpcHandler;
 import io.regionfs.net.rpc.RpcResponder;
 import io.regionfs.net.verbs.FabricListener;
@@ -91,7 +91,7 @@ public final class RpcDispatcher implements RpcHandler {
     if (joined != null) {
       joined.admit(request, responder, this::route);
     } else if (request.getTicket() != 0 || (request.hasAddressee() && !request.hasRecall())) {
-      responder.reply(Refusal.misdirected("the process at this address has not joined yet"));
+      responder.reply(ErrorReplies.misdirected("the process at this address has not joined yet"));
     } else {
       route(request, responder); // the join itself may wait for a recall
     }
@@ -109,10 +109,10 @@ public final class RpcDispatcher implements RpcHandler {
         if (keepsMetadata) {
           pass(metadata, request, responder);
         } else {
-          responder.reply(Refusal.of(Errno.ENXIO, "no metadata service is at this address"));
+          responder.reply(ErrorReplies.of(Errno.ENXIO, "no metadata service is at this address"));
         }
       }
-      default -> responder.reply(Refusal.of(Errno.EINVAL, "unknown kind of call"));
+      default -> responder.reply(ErrorReplies.of(Errno.EINVAL, "unknown kind of call"));
     }
   }
 
@@ -132,7 +132,7 @@ public final class RpcDispatcher implements RpcHandler {
   private void recall(Request request, RpcResponder responder) {
     RpcHandler cache = recalls;
     if (request.getReadOnly() && !onReadOnlyHost) {
-      responder.reply(Refusal.of(Errno.EROFS, "a read-only host recalls nothing"));
+      responder.reply(ErrorReplies.of(Errno.EROFS, "a read-only host recalls nothing"));
     } else if (cache == null) {
       responder.reply(Reply.getDefaultInstance());
     } else {
@@ -142,7 +142,7 @@ public final class RpcDispatcher implements RpcHandler {
 
   private static void pass(@Nullable RpcHandler service, Request request, RpcResponder responder) {
     if (service == null) {
-      responder.reply(Refusal.of(Errno.EAGAIN, "this process is starting"));
+      responder.reply(ErrorReplies.of(Errno.EAGAIN, "this process is starting"));
     } else {
       service.handle(request, responder);
     }

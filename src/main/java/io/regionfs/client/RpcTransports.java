@@ -2,7 +2,7 @@ package io.regionfs.client;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.base.threads.SystemEnvironment;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.net.auth.ClusterSecret;
 import io.regionfs.net.rpc.RpcTransport;
 import io.regionfs.net.rpc.darpc.DarpcOptions;
@@ -54,7 +54,7 @@ public final class RpcTransports {
             SystemEnvironment.ofProcess(),
             links,
             fabric.lanes().furtherAddresses(),
-            Messages::address);
+            ProtoConversions::address);
   }
 
   private static RpcTransport from(

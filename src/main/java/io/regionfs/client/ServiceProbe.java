@@ -2,8 +2,8 @@ package io.regionfs.client;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.metadata.ClusterVersion;
-import io.regionfs.metadata.Messages;
 import io.regionfs.metadata.MetadataProtocol;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.net.auth.RefusedException;
 import io.regionfs.net.rpc.RpcClient;
 import io.regionfs.net.rpc.RpcException;
@@ -57,7 +57,7 @@ public final class ServiceProbe {
   public static void awaitService(
       RpcTransport transport, List<InetSocketAddress> addresses, Duration silence)
       throws IOException, InterruptedException {
-    Lifetimes clients = new Lifetimes();
+    ResourceCloser clients = new ResourceCloser();
     try (clients) {
       Map<InetSocketAddress, RpcClient> known = new HashMap<>();
       awaitLeader(
@@ -132,7 +132,7 @@ public final class ServiceProbe {
   /** Null unless a follower names its leader. */
   private static @Nullable InetSocketAddress leaderIn(Reply reply) {
     String leader = reply.getLeadership().getLeader();
-    return leader.isEmpty() ? null : Messages.replicaAddress(leader);
+    return leader.isEmpty() ? null : ProtoConversions.replicaAddress(leader);
   }
 
   private static Request question() {

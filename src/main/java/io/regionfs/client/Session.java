@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A process as a member of a cluster: a node, or a program without a mount. The owner joins, opens
- * the regions that it uses, adds the session to its {@link Lifetimes}, and opens the files. Closing
- * leaves the cluster.
+ * the regions that it uses, adds the session to its {@link ResourceCloser}, and opens the files.
+ * Closing leaves the cluster.
  *
  * @param name in the list of nodes
  */

@@ -3,10 +3,10 @@ package io.regionfs.client;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.base.threads.SystemEnvironment;
 import io.regionfs.memory.homes.RemoteOptions;
-import io.regionfs.metadata.client.CurrentReplicas;
+import io.regionfs.metadata.client.CurrentVoters;
+import io.regionfs.metadata.client.KnownMetaReplicas;
 import io.regionfs.metadata.client.MetadataClient;
 import io.regionfs.metadata.client.MetadataClientOptions;
-import io.regionfs.metadata.client.Replicas;
 import io.regionfs.net.auth.ClusterSecret;
 import io.regionfs.net.rpc.RpcClient;
 import io.regionfs.net.rpc.RpcTransport;
@@ -28,27 +28,27 @@ import org.jspecify.annotations.Nullable;
 @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
 public record Transports(
     Environment environment,
-    Lifetimes lifetimes,
+    ResourceCloser lifetimes,
     Fabric fabric,
     RpcTransport calls,
     @Nullable Duration timeout,
-    CurrentReplicas currentReplicas) {
+    CurrentVoters currentReplicas) {
   private static final Duration ATTEMPT = Duration.ofSeconds(5);
 
   public Transports(
       Environment environment,
-      Lifetimes lifetimes,
+      ResourceCloser lifetimes,
       Fabric fabric,
       RpcTransport calls,
       @Nullable Duration timeout) {
-    this(environment, lifetimes, fabric, calls, timeout, new CurrentReplicas());
+    this(environment, lifetimes, fabric, calls, timeout, new CurrentVoters());
   }
 
   /**
    * @param readOnly whether this process may not change anything
    */
   public static Transports open(
-      Lifetimes lifetimes,
+      ResourceCloser lifetimes,
       FabricSelection selection,
       ClusterSecret secret,
       boolean readOnly,
@@ -83,8 +83,8 @@ public record Transports(
 
   private MetadataClient metadata(
       String name, List<InetSocketAddress> addresses, MetadataClientOptions options) {
-    Replicas replicas =
-        lifetimes.add(name + " calls", Replicas.at(addresses, currentReplicas, calls));
+    KnownMetaReplicas replicas =
+        lifetimes.add(name + " calls", KnownMetaReplicas.at(addresses, currentReplicas, calls));
     return lifetimes.add(name, new MetadataClient(environment, replicas, options));
   }
 

@@ -18,7 +18,7 @@ import io.regionfs.daemon.admin.CacheMessages;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.admin.ControlCommand;
 import io.regionfs.metadata.ClusterNode;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.client.MetadataClient;
 import io.regionfs.net.s3.BucketAddress;
 import io.regionfs.proto.BucketRecord;
@@ -314,7 +314,7 @@ public record CacheControl(
         record.getOrigin(),
         Integer.toUnsignedLong(record.getReader().getUid()),
         state(record, described),
-        record.hasRefreshed() ? Messages.instant(record.getRefreshed()).toString() : null,
+        record.hasRefreshed() ? ProtoConversions.instant(record.getRefreshed()).toString() : null,
         record.getFiles(),
         record.getBytes(),
         counts.stream().mapToLong(CacheCounts::getCachedBytes).sum(),

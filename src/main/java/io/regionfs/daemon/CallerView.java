@@ -4,10 +4,10 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Name;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.mounts.MountView;
 import io.regionfs.base.posix.mounts.MountView.Window;
-import io.regionfs.base.posix.processes.Inspections;
+import io.regionfs.base.posix.processes.ProcessInspector;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.metadata.Metadata;
 import java.nio.charset.StandardCharsets;
@@ -50,7 +50,7 @@ final class CallerView {
 
   /** No mounts if this node does not see the thread. */
   static MountView mountsOf(int thread) {
-    return Inspections.PATIENT.of(thread, () -> MountView.of(thread), MountView.NONE);
+    return ProcessInspector.PATIENT.of(thread, () -> MountView.of(thread), MountView.NONE);
   }
 
   /** Does not wait. */
@@ -122,7 +122,7 @@ final class CallerView {
       throw refusal("does not see " + origin);
     }
     MountView own = MountView.of(ProcessHandle.current().pid());
-    if (!mounts.hasSameTree(own, MountView.names(NativeText.of(origin)))) {
+    if (!mounts.hasSameTree(own, MountView.names(RawNames.of(origin)))) {
       throw CacheControl.otherDirectory(origin);
     }
   }

@@ -3,7 +3,7 @@ package io.regionfs.daemon;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.memory.store.LentMemory;
 import io.regionfs.memory.store.LentRegion;
-import io.regionfs.memory.store.Role;
+import io.regionfs.memory.store.ReplicaRole;
 import io.regionfs.metadata.delegation.OwnRegions;
 import java.util.OptionalLong;
 
@@ -26,7 +26,7 @@ record DelegatedRegions(LentMemory lent) implements OwnRegions {
       return OptionalLong.empty();
     }
     // A region with backups refuses everything until the service has said whose it is.
-    boolean refuses = region.role().is(Role.UNDECIDED);
+    boolean refuses = region.role().is(ReplicaRole.UNDECIDED);
     return OptionalLong.of((refuses ? region.slot().stat() : region.stat()).allocatedBytes());
   }
 }

@@ -3,12 +3,12 @@ package io.regionfs.daemon;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
-import io.regionfs.base.model.SocketName;
+import io.regionfs.base.model.SocketAddressText;
 import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.base.threads.SystemEnvironment;
 import io.regionfs.client.Addresses;
-import io.regionfs.client.Lifetimes;
 import io.regionfs.client.Listening;
+import io.regionfs.client.ResourceCloser;
 import io.regionfs.client.RpcDispatcher;
 import io.regionfs.client.RpcTransports;
 import io.regionfs.daemon.admin.CommandException;
@@ -16,8 +16,8 @@ import io.regionfs.daemon.admin.ManualDeployment;
 import io.regionfs.daemon.meta.BootstrapDecision;
 import io.regionfs.daemon.meta.ClusterBootstrap;
 import io.regionfs.daemon.meta.MetaOptions;
+import io.regionfs.daemon.meta.MetaReplicaRegistration;
 import io.regionfs.daemon.meta.MetadataReplica;
-import io.regionfs.daemon.meta.ReplicaRegistration;
 import io.regionfs.daemon.monitor.ActivityReport;
 import io.regionfs.daemon.monitor.KnownPeers;
 import io.regionfs.daemon.monitor.MetadataReport;
@@ -26,13 +26,13 @@ import io.regionfs.daemon.monitor.PageData;
 import io.regionfs.daemon.monitor.PageToken;
 import io.regionfs.daemon.monitor.WebPage;
 import io.regionfs.daemon.monitor.activity.ClusterActivity;
+import io.regionfs.daemon.state.MetaReplicaIdentity;
 import io.regionfs.daemon.state.PageLink;
-import io.regionfs.daemon.state.ReplicaIdentity;
 import io.regionfs.daemon.state.SecretNote;
 import io.regionfs.daemon.state.StateLock;
+import io.regionfs.metadata.client.KnownMetaReplicas;
 import io.regionfs.metadata.client.MetadataClient;
 import io.regionfs.metadata.client.MetadataClientOptions;
-import io.regionfs.metadata.client.Replicas;
 import io.regionfs.net.auth.ClusterSecret;
 import io.regionfs.net.auth.tls.Encryption;
 import io.regionfs.net.rpc.RpcClient;
@@ -73,13 +73,13 @@ public final class MetaDaemon implements ServingProcess {
   private final Thread waiting = DaemonThreads.create(this::startInBackground, "metadata-start");
 
   @GuardedBy("this")
-  private final Lifetimes lifetimes = new Lifetimes();
+  private final ResourceCloser closer = new ResourceCloser();
 
   @GuardedBy("this")
   private boolean closed;
 
   private volatile @Nullable Parts parts;
-  private volatile @Nullable ReplicaIdentity identity;
+  private volatile @Nullable MetaReplicaIdentity identity;
   private volatile @Nullable MetadataReplica replica;
   private volatile boolean registered;
   private volatile String remark = "";
@@ -123,11 +123,11 @@ public final class MetaDaemon implements ServingProcess {
    * Tries for up to 5 s if the cluster exists but has no leader: the leader may refuse this
    * replica, and the user should see that at once.
    */
-  private static @Nullable ReplicaIdentity attempt(ClusterBootstrap bootstrap)
+  private static @Nullable MetaReplicaIdentity attempt(ClusterBootstrap bootstrap)
       throws InterruptedException {
     long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(ELECTION_MILLIS);
     while (true) {
-      ReplicaIdentity member = bootstrap.attempt();
+      MetaReplicaIdentity member = bootstrap.attempt();
       if (member != null
           || !bootstrap.state().contains(BootstrapDecision.NO_LEADER)
           || System.nanoTime() - end > 0) {
@@ -145,8 +145,8 @@ public final class MetaDaemon implements ServingProcess {
       MeterRegistry registry,
       ClusterBootstrap bootstrap,
       Map<Integer, RpcClient> replicas) {
-    ReplicaRegistration registration(ReplicaIdentity member) {
-      return new ReplicaRegistration(
+    MetaReplicaRegistration registration(MetaReplicaIdentity member) {
+      return new MetaReplicaRegistration(
           member, List.copyOf(replicas.values()), /* waitsForRoom= */ true);
     }
   }
@@ -154,7 +154,7 @@ public final class MetaDaemon implements ServingProcess {
   private void open() throws IOException, InterruptedException {
     Parts opened = listen();
     parts = opened;
-    ReplicaIdentity member = attempt(opened.bootstrap());
+    MetaReplicaIdentity member = attempt(opened.bootstrap());
     if (member == null || opened.bootstrap().needsNewNumber(member)) {
       remark = opened.bootstrap().state();
     } else {
@@ -165,10 +165,10 @@ public final class MetaDaemon implements ServingProcess {
 
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
   private synchronized Parts listen() throws IOException, InterruptedException {
-    InetSocketAddress address = SocketName.resolve(options.listen());
-    lifetimes.add("state lock", StateLock.take(options.stateDirectory(), standsFor));
-    ReplicaIdentity identity =
-        ReplicaIdentity.in(
+    InetSocketAddress address = SocketAddressText.resolve(options.listen());
+    closer.add("state lock", StateLock.take(options.stateDirectory(), standsFor));
+    MetaReplicaIdentity identity =
+        MetaReplicaIdentity.in(
             options.stateDirectory(), options.id(), Addresses.text(options.listen()));
     checkAddress(identity, address);
     Path secretFile = SecretDecision.ofThisProcess().ofReplica(options, identity).file();
@@ -182,14 +182,14 @@ public final class MetaDaemon implements ServingProcess {
     FabricSelection selection =
         FabricSelection.choose(options.fabric(), address.getAddress(), softDevice);
     fabricWarning = selection.warning();
-    String open = OpenPorts.warning(address.getAddress(), secret);
+    String open = NoSecretWarning.warning(address.getAddress(), secret);
     if (!open.isEmpty()) {
       LOG.warn("{}", open);
     }
-    RpcTransport transport = lifetimes.add("calls", RpcTransports.over(selection, secret));
+    RpcTransport transport = closer.add("calls", RpcTransports.over(selection, secret));
     MeterRegistry registry = new CompositeMeterRegistry();
     if (options.metrics() != null) {
-      MetricsEndpoint metrics = lifetimes.add("metrics", MetricsEndpoint.open(options.metrics()));
+      MetricsEndpoint metrics = closer.add("metrics", MetricsEndpoint.open(options.metrics()));
       metrics.serveReadiness(this::isReady);
       registry = metrics.registry();
     }
@@ -198,7 +198,7 @@ public final class MetaDaemon implements ServingProcess {
         .peers()
         .addresses()
         .forEach(
-            (id, peer) -> replicas.put(id, lifetimes.add("replica calls", transport.client(peer))));
+            (id, peer) -> replicas.put(id, closer.add("replica calls", transport.client(peer))));
     Map<Integer, RpcClient> others = new TreeMap<>(replicas);
     others.remove(options.id());
     ClusterBootstrap bootstrap =
@@ -207,7 +207,7 @@ public final class MetaDaemon implements ServingProcess {
             others,
             transport::client);
     dispatcher.connectMetadata(bootstrap);
-    lifetimes.add("listener", Listening.serve(transport, address, dispatcher));
+    closer.add("listener", Listening.serve(transport, address, dispatcher));
     new PageLink(options.stateDirectory()).forget();
     if (options.page() != null) {
       openPage(options.page(), transport);
@@ -228,32 +228,34 @@ public final class MetaDaemon implements ServingProcess {
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
   private void openPage(InetSocketAddress page, RpcTransport transport) throws IOException {
     List<InetSocketAddress> addresses = List.copyOf(options.peers().addresses().values());
-    Replicas service = lifetimes.add("page calls", Replicas.at(addresses, transport));
+    KnownMetaReplicas service =
+        closer.add("page calls", KnownMetaReplicas.at(addresses, transport));
     MetadataClient client =
-        lifetimes.add(
+        closer.add(
             "page metadata",
             new MetadataClient(
                 SystemEnvironment.ofProcess(),
                 service,
                 new MetadataClientOptions(PAGE_PATIENCE, PAGE_PATIENCE)));
     ActivityReport report =
-        lifetimes.add(
+        closer.add(
             "activity of all nodes",
             new ActivityReport(
                 new ClusterActivity(transport),
                 new KnownPeers(client, client),
                 new MetadataReport(transport, () -> addresses, client),
                 new ManualDeployment(null)));
-    PageData data = lifetimes.add("data of the page", new PageData(report));
+    PageData data = closer.add("data of the page", new PageData(report));
     PageToken token = new PageLink(options.stateDirectory()).publish(page);
-    lifetimes.add("page", WebPage.open(page, data, Addresses.hostName(), token));
+    closer.add("page", WebPage.open(page, data, Addresses.hostName(), token));
   }
 
   /**
    * Checks the address: the other replicas know this one by it, and the Raft engine needs the next
    * port.
    */
-  private void checkAddress(ReplicaIdentity identity, InetSocketAddress listen) throws IOException {
+  private void checkAddress(MetaReplicaIdentity identity, InetSocketAddress listen)
+      throws IOException {
     String address = Addresses.text(options.listen());
     if (!identity.clusterId().isEmpty() && !identity.address().equals(address)) {
       throw new CommandException(
@@ -273,15 +275,15 @@ public final class MetaDaemon implements ServingProcess {
 
   /** Opens the replica as a member of its cluster. */
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
-  private synchronized void become(ReplicaIdentity member, Parts with) throws IOException {
+  private synchronized void become(MetaReplicaIdentity member, Parts with) throws IOException {
     if (closed) {
       return;
     }
-    ReplicaIdentity here = member.at(Addresses.text(options.listen()));
+    MetaReplicaIdentity here = member.at(Addresses.text(options.listen()));
     here.keepWithLog(options.stateDirectory());
     LOG.info("Replica {} of cluster {}", here.id(), here.clusterId());
     MetadataReplica opened =
-        lifetimes.add(
+        closer.add(
             "metadata service",
             MetadataReplica.open(
                 MetadataReplica.options(options, here).withSecret(with.secret(), with.encryption()),
@@ -301,16 +303,16 @@ public final class MetaDaemon implements ServingProcess {
         return;
       }
       if (identity == null) {
-        ReplicaIdentity entering = with.bootstrap().await();
+        MetaReplicaIdentity entering = with.bootstrap().await();
         if (with.bootstrap().needsNewNumber(entering)) {
           entering = with.registration(entering).claimNumber();
         }
         become(entering, with);
       }
-      ReplicaIdentity member = identity;
+      MetaReplicaIdentity member = identity;
       MetadataReplica running = replica;
       if (member != null && running != null) {
-        ReplicaRegistration registration = with.registration(member);
+        MetaReplicaRegistration registration = with.registration(member);
         if (options.rejoins() && member.id() != options.id()) {
           registration.replacePredecessor();
         }
@@ -335,7 +337,7 @@ public final class MetaDaemon implements ServingProcess {
   /**
    * Waits until the cluster has added this replica. Before that, another one could get its number.
    */
-  private static void awaitMembership(ReplicaIdentity member, MetadataReplica running)
+  private static void awaitMembership(MetaReplicaIdentity member, MetadataReplica running)
       throws InterruptedException {
     while (!running.isMember(member.id())) {
       TimeUnit.MILLISECONDS.sleep(MEMBERSHIP_MILLIS);
@@ -375,7 +377,7 @@ public final class MetaDaemon implements ServingProcess {
     waiting.interrupt();
     synchronized (this) {
       closed = true;
-      lifetimes.close();
+      closer.close();
     }
     ended.countDown();
     if (Thread.currentThread() != waiting) {

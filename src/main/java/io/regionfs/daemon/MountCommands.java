@@ -1,14 +1,14 @@
 package io.regionfs.daemon;
 
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.daemon.admin.CacheMessages;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.admin.ControlCommand;
 import io.regionfs.daemon.admin.ControlServer.Handler;
 import io.regionfs.daemon.admin.FileMessages;
 import io.regionfs.daemon.admin.NodeIdentity;
-import io.regionfs.daemon.admin.Persisted;
+import io.regionfs.daemon.admin.PersistStatus;
 import io.regionfs.daemon.admin.QuotaMessages;
 import io.regionfs.metadata.QuotaReport;
 import java.nio.file.Path;
@@ -145,8 +145,8 @@ record MountCommands(List<Handler<?, ?>> owner, Path socket, UserView users, Cac
   }
 
   /** A report replaces that of another command, whose failure it could hide. */
-  private static Persisted.Report checked(Persisted.Report report, CallerView view) {
-    view.checkChange(NativeText.of(report.persisted().directory()));
+  private static PersistStatus.Report checked(PersistStatus.Report report, CallerView view) {
+    view.checkChange(RawNames.of(report.persisted().directory()));
     return report;
   }
 

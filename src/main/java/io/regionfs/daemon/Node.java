@@ -17,24 +17,24 @@ import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.base.threads.SystemEnvironment;
 import io.regionfs.caching.disk.PieceFiles;
 import io.regionfs.client.Addresses;
-import io.regionfs.client.Lifetimes;
+import io.regionfs.client.ResourceCloser;
 import io.regionfs.client.RpcDispatcher;
 import io.regionfs.client.ServiceProbe;
 import io.regionfs.client.Session;
 import io.regionfs.client.Transports;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.admin.Program;
+import io.regionfs.daemon.admin.CommandHints;
 import io.regionfs.daemon.meta.EmbeddedMetadata;
 import io.regionfs.daemon.monitor.MetricsEndpoint;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.daemon.options.SecretChoice;
-import io.regionfs.daemon.state.Checkpointer;
 import io.regionfs.daemon.state.KeptFiles;
 import io.regionfs.daemon.state.LentDirectory;
+import io.regionfs.daemon.state.MemoryImageStore;
+import io.regionfs.daemon.state.MetaReplicasNote;
 import io.regionfs.daemon.state.MountDirectory;
 import io.regionfs.daemon.state.NodeState;
 import io.regionfs.daemon.state.PageLink;
-import io.regionfs.daemon.state.ReplicaNote;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.daemon.state.SecretNote;
 import io.regionfs.daemon.state.StateLock;
@@ -77,7 +77,7 @@ public final class Node implements ServingProcess {
   /** Replaced once during the start, when the secret has been decided on. */
   private NodeOptions options;
 
-  private final Launch launch;
+  private final LaunchSpec launch;
 
   /** How long the start waits for the metadata service. */
   private final Duration patience;
@@ -86,7 +86,7 @@ public final class Node implements ServingProcess {
   private final @Nullable Succession succession;
 
   private final RpcDispatcher dispatcher;
-  private final Lifetimes lifetimes = new Lifetimes();
+  private final ResourceCloser closer = new ResourceCloser();
   private @Nullable Session member;
   private String remark = "";
   private String lostMemory = "";
@@ -99,14 +99,14 @@ public final class Node implements ServingProcess {
   private @Nullable EmbeddedMetadata embedded;
   private @Nullable NodeCore core;
   private @Nullable FuseMount mount;
-  private @Nullable Checkpointer checkpointer;
+  private @Nullable MemoryImageStore imageStore;
   private @Nullable NodeRestarts restarts;
 
   /** Whether {@link #settle} has decided if the files are kept. */
   private boolean settled;
 
   private Node(
-      NodeOptions options, Launch launch, @Nullable Succession succession, Duration patience) {
+      NodeOptions options, LaunchSpec launch, @Nullable Succession succession, Duration patience) {
     this.patience = patience;
     this.launch = launch;
     this.succession = succession;
@@ -120,7 +120,7 @@ public final class Node implements ServingProcess {
    * @param patience how long to wait for the metadata service
    * @throws IOException or CommandException or FsException with a message for the user
    */
-  public static Node start(NodeOptions options, Launch launch, Duration patience)
+  public static Node start(NodeOptions options, LaunchSpec launch, Duration patience)
       throws IOException, InterruptedException {
     Node node = new Node(options, launch, null, patience);
     try {
@@ -141,7 +141,7 @@ public final class Node implements ServingProcess {
    *
    * @param planned whether the earlier process still runs, and hands the mount over
    */
-  public static Node succeed(NodeOptions given, Launch launch, boolean planned)
+  public static Node succeed(NodeOptions given, LaunchSpec launch, boolean planned)
       throws IOException, InterruptedException {
     NodeOptions options = SecretDecision.ofThisProcess().ofMount(given);
     Succession succession = new Succession(options, planned, RunningMounts.forNode());
@@ -162,7 +162,7 @@ public final class Node implements ServingProcess {
   /** Starts a node whose files are used by {@link #core}. It has no control socket either. */
   static Node startWithoutMount(NodeOptions options) throws IOException, InterruptedException {
     return start(
-        new Node(options, new Launch(List.of(), true, 0), null, ServiceProbe.PATIENCE), false);
+        new Node(options, new LaunchSpec(List.of(), true, 0), null, ServiceProbe.PATIENCE), false);
   }
 
   private static Node start(Node node, boolean mounts) throws IOException, InterruptedException {
@@ -195,27 +195,27 @@ public final class Node implements ServingProcess {
     if (succession == null) {
       refuseIfMounted(running);
     }
-    lifetimes.add(
+    closer.add(
         "state lock",
         succession == null ? StateLock.take(options.stateDirectory()) : succession.awaitEnd());
     if (succession == null) {
       new PageLink(options.stateDirectory()).forget();
     }
     MountRecords records =
-        lifetimes.add(
+        closer.add(
             "records",
             succession == null
                 ? MountRecords.inMemory(SystemEnvironment.ofProcess())
                 : succession.inherit());
     NodeState state = NodeState.open(options, LentDirectory.base(options));
-    Checkpointer checkpoints =
-        lifetimes.add("checkpoint", Checkpointer.open(options, state, running));
-    checkpointer = checkpoints;
+    MemoryImageStore images =
+        closer.add("checkpoint", MemoryImageStore.open(options, state, running));
+    imageStore = images;
 
     ClusterSecret secret = decideOnSecret();
     FabricSelection selection = chooseFabric(secret);
     Transports transports =
-        Transports.open(lifetimes, selection, secret, readOnlyHost(), options.flags().timeout());
+        Transports.open(closer, selection, secret, readOnlyHost(), options.flags().timeout());
     MeterRegistry registry = registry();
     Ports ports = openPorts(transports, selection.address());
     MetadataClient metadata = openMetadata(transports, ports.calls().address(), registry, state);
@@ -223,7 +223,7 @@ public final class Node implements ServingProcess {
     records.requests().joinedAs(session.node());
     new SecretNote(options.stateDirectory()).keep(secret.isPresent());
 
-    LentDirectory directory = prepareMemory(session, selection, state, running, checkpoints);
+    LentDirectory directory = prepareMemory(session, selection, state, running, images);
     List<InetSocketAddress> replicas =
         options.ownsCluster() ? List.of(ports.calls().address()) : replicas();
     NodeCore.Setup setup =
@@ -240,12 +240,12 @@ public final class Node implements ServingProcess {
     core = new NodeCore(session, dispatcher, setup);
     LentMemory lent = core.openMemory(records, directory.base());
     lent.spare().watch().follow(MemoryWatch::measureHost);
-    lifetimes.add("fate of the memory", () -> settle(directory, lent, state));
+    closer.add("fate of the memory", () -> settle(directory, lent, state));
     core.openHome(succession);
     NodeRestarts next =
         new NodeRestarts(options.listeningAt(ports.calls().address()), launch, records, running);
     if (mounts) {
-      restarts = lifetimes.add("restarts", next);
+      restarts = closer.add("restarts", next);
     }
     RegionFileSystem fileSystem = core.openFiles(directory.passThroughRefusal().isEmpty());
     fileSystem.twins().giveWayBy(lent.spare().watch());
@@ -289,7 +289,7 @@ public final class Node implements ServingProcess {
                     next.trouble(),
                     core().diskTrouble(),
                     fileSystem.trouble(file -> lent.findOrNull(file) != null)));
-    lifetimes.add("entry", () -> running.remove(entry));
+    closer.add("entry", () -> running.remove(entry));
     running.add(entry);
     LOG.info(
         "Node {} of cluster {} serves {} at {}",
@@ -319,7 +319,7 @@ public final class Node implements ServingProcess {
     FabricSelection selection =
         FabricSelection.choose(
             options.fabric(), listenAddress(), options.fabric().softDevice(secret));
-    openPorts = OpenPorts.warning(selection.address(), secret);
+    openPorts = NoSecretWarning.warning(selection.address(), secret);
     if (!openPorts.isEmpty()) {
       LOG.warn("{}", openPorts);
     }
@@ -329,7 +329,7 @@ public final class Node implements ServingProcess {
   @SuppressWarnings("MustBeClosedChecker") // lifetimes closes all
   private Ports openPorts(Transports transports, InetAddress address) throws IOException {
     int port = options.listen() == null ? 0 : options.listen().getPort();
-    return lifetimes.add(
+    return closer.add(
         "ports", Ports.open(transports.calls(), transports.fabric(), address, port, dispatcher));
   }
 
@@ -339,20 +339,20 @@ public final class Node implements ServingProcess {
       FabricSelection selection,
       NodeState state,
       RunningMounts running,
-      Checkpointer checkpoints)
+      MemoryImageStore images)
       throws IOException {
     String cluster = session.membership().clusterId();
     if (!options.ownsCluster()) {
       state.joined(cluster);
     }
     LentDirectory directory =
-        lifetimes.add(
+        closer.add(
             "memory directory",
             LentDirectory.prepare(options, cluster, state, running, selection.limits()));
     lostMemory = lostMemory(directory);
     memoryNotes = joined(directory.note(), directory.warningOfSharedMemory());
-    remark = joined(selection.warning(), directory.remark(), checkpoints.remark());
-    checkpoints.memoryChanges(directory.options(), cluster);
+    remark = joined(selection.warning(), directory.remark(), images.remark());
+    images.memoryChanges(directory.options(), cluster);
     return directory;
   }
 
@@ -366,7 +366,7 @@ public final class Node implements ServingProcess {
       RootDirectory.prepare(fileSystem, options.flags(), ActingUser.own());
       MountDirectory.make(options.mountPoint());
       mounted =
-          lifetimes.add(
+          closer.add(
               "mount",
               FuseMount.mount(
                   options.mountPoint(),
@@ -381,12 +381,12 @@ public final class Node implements ServingProcess {
         oldKernel = next.remark();
       }
     } else {
-      mounted = lifetimes.add("mount", succession.takeOver(fileSystem, session.metadata(), next));
+      mounted = closer.add("mount", succession.takeOver(fileSystem, session.metadata(), next));
     }
     mount = mounted;
     unmountIfReplaced(mounted);
     session.limitLastCalls();
-    lifetimes.add("last allowances", () -> lent.giveUpAfter(Session.LAST_CALLS));
+    closer.add("last allowances", () -> lent.giveUpAfter(Session.LAST_CALLS));
     core()
         .resume(
             succession == null
@@ -417,7 +417,7 @@ public final class Node implements ServingProcess {
   private MeterRegistry registry() throws IOException {
     return options.metrics() == null
         ? new CompositeMeterRegistry()
-        : lifetimes.add("metrics", MetricsEndpoint.open(options.metrics())).registry();
+        : closer.add("metrics", MetricsEndpoint.open(options.metrics())).registry();
   }
 
   /**
@@ -477,20 +477,20 @@ public final class Node implements ServingProcess {
               + " is mounted already, by process "
               + there.get().pid()
               + ": unmount that one first: "
-              + Program.command("umount", options.mountPoint()));
+              + CommandHints.command("umount", options.mountPoint()));
     }
     Path note = running.watchdogNote(options.mountPoint());
     if (KeptConnection.outlivesNode(note)) {
       throw new CommandException(
           options.mountPoint()
               + " is mounted already, and its process is being restarted: wait, or "
-              + Program.command("umount", options.mountPoint()));
+              + CommandHints.command("umount", options.mountPoint()));
     }
   }
 
   /** Null: the address of the device that is found. */
   private List<InetSocketAddress> replicas() {
-    return succession == null ? options.metadata() : new ReplicaNote(options).addresses();
+    return succession == null ? options.metadata() : new MetaReplicasNote(options).addresses();
   }
 
   private @Nullable InetAddress listenAddress() throws IOException {
@@ -505,12 +505,12 @@ public final class Node implements ServingProcess {
       Transports transports, InetSocketAddress address, MeterRegistry registry, NodeState state)
       throws IOException, InterruptedException {
     if (!options.ownsCluster()) {
-      transports.currentReplicas().onChange(new ReplicaNote(options)::write);
+      transports.currentReplicas().onChange(new MetaReplicasNote(options)::write);
       ServiceProbe.awaitService(transports.calls(), replicas(), patience);
       return transports.metadata(replicas());
     }
     EmbeddedMetadata own =
-        lifetimes.add(
+        closer.add(
             "metadata service",
             EmbeddedMetadata.open(
                 options.stateDirectory(),
@@ -520,7 +520,7 @@ public final class Node implements ServingProcess {
                 succession != null));
     embedded = own;
     state.keepsNames(true);
-    lifetimes.add("names of a mount that did not start", () -> forgetNames(state, own));
+    closer.add("names of a mount that did not start", () -> forgetNames(state, own));
     dispatcher.connectMetadata(own.service());
     return transports.metadata(own.client());
   }
@@ -588,7 +588,7 @@ public final class Node implements ServingProcess {
     return joined(
         remark,
         beneath,
-        OpenPorts.trouble(options.secret()),
+        NoSecretWarning.trouble(options.secret()),
         fabric.trouble(),
         HeapLimit.ofProcess().trouble());
   }
@@ -615,18 +615,18 @@ public final class Node implements ServingProcess {
 
   @Override
   public boolean hasLeftWork() {
-    return checkpointer != null && checkpointer.hasFailed();
+    return imageStore != null && imageStore.hasFailed();
   }
 
   @Override
   public void close() {
-    if (checkpointer != null) {
-      checkpointer.end();
+    if (imageStore != null) {
+      imageStore.end();
     }
     if (restarts != null) {
-      lifetimes.add("records for a successor", restarts::end);
+      closer.add("records for a successor", restarts::end);
     }
-    lifetimes.close();
+    closer.close();
     if (member != null) {
       member.close(); // in case the start failed before lifetimes got it
     }

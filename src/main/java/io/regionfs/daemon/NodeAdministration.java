@@ -3,14 +3,14 @@ package io.regionfs.daemon;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.regionfs.base.model.Credentials;
 import io.regionfs.base.posix.DirectoriesInUse;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.base.posix.mounts.MountView;
 import io.regionfs.base.posix.processes.ActingUser;
 import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.client.Addresses;
-import io.regionfs.client.Lifetimes;
+import io.regionfs.client.ResourceCloser;
 import io.regionfs.client.RpcDispatcher;
 import io.regionfs.client.Session;
 import io.regionfs.client.Transports;
@@ -32,7 +32,7 @@ import io.regionfs.daemon.monitor.activity.ClusterActivity;
 import io.regionfs.daemon.monitor.activity.NodeActivity;
 import io.regionfs.daemon.monitor.activity.PersistReports;
 import io.regionfs.daemon.options.NodeOptions;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.daemon.state.MountedNodes;
 import io.regionfs.daemon.state.PageLink;
 import io.regionfs.daemon.state.PublicSockets;
@@ -83,7 +83,7 @@ record NodeAdministration(
   void open(RpcDispatcher dispatcher, MeterRegistry registry, Supplier<String> trouble)
       throws IOException {
     Session session = parts.session();
-    Lifetimes lifetimes = session.transports().lifetimes();
+    ResourceCloser closer = session.transports().lifetimes();
     RpcTransport transport = session.transports().calls();
     KnownPeers peers = new KnownPeers(impatient, session.metadata());
     NodeMetrics metrics = new NodeMetrics(registry);
@@ -96,7 +96,7 @@ record NodeAdministration(
     metrics.observe(session.metadata(), peers);
 
     NodeActivity own =
-        lifetimes.add(
+        closer.add(
             "activity",
             new NodeActivity(
                 parts.mount(),
@@ -119,26 +119,26 @@ record NodeAdministration(
     MetadataReport service = new MetadataReport(transport, this::currentReplicas, impatient);
     ClusterActivity all = new ClusterActivity(transport, Map.of(session.node(), own));
     ActivityReport activity =
-        lifetimes.add("activity of all nodes", new ActivityReport(all, peers, service, deployment));
+        closer.add("activity of all nodes", new ActivityReport(all, peers, service, deployment));
     metrics.observeHealth(
         activity::health,
         new DirectoryLabels(session.membership().clusterId(), this::visibleToAll));
     if (options.page() != null) {
-      PageData data = lifetimes.add("data of the page", new PageData(activity));
+      PageData data = closer.add("data of the page", new PageData(activity));
       PageToken token = new PageLink(options.stateDirectory()).publish(options.page());
-      lifetimes.add("page", WebPage.open(options.page(), data, Addresses.hostName(), token));
+      closer.add("page", WebPage.open(options.page(), data, Addresses.hostName(), token));
     }
     UserView view = view(activity, new StatusReport(parts, activity, service));
     List<ControlServer.Handler<?, ?>> handlers = handlers(view, own.persisted());
     ControlServer server =
-        lifetimes.add("control", new ControlServer(parts.entry().controlSocket(), handlers));
-    keepCleanersAway(lifetimes);
+        closer.add("control", new ControlServer(parts.entry().controlSocket(), handlers));
+    keepCleanersAway(closer);
     MountTable.Mount mount =
         MountTable.now().at(options.mountPoint()).filter(MountTable.Mount::isRegionFs).orElse(null);
     if (mount != null) {
       openThroughMount(server, handlers, view, mount);
       if (Processes.ownUser() == 0) {
-        openToUsers(view, mount, lifetimes);
+        openToUsers(view, mount, closer);
       }
     }
   }
@@ -164,13 +164,13 @@ record NodeAdministration(
         .listen(MountChannel.prefix(user.uid() == 0), user.uid(), channel::answer);
   }
 
-  private void keepCleanersAway(Lifetimes lifetimes) {
+  private void keepCleanersAway(ResourceCloser closer) {
     RunningMounts.Entry own = parts.entry();
     List<Path> needed = new ArrayList<>(deployment.directories());
     needed.addAll(
         List.of(
             own.stateDirectory(), own.memoryDirectory(), own.controlSocket().resolveSibling("")));
-    lifetimes.add("marks for cleaners", new DirectoriesInUse(needed));
+    closer.add("marks for cleaners", new DirectoriesInUse(needed));
   }
 
   /** Whether a user who owns nothing could find a path through the mount. */
@@ -179,14 +179,14 @@ record NodeAdministration(
       return path -> false;
     }
     UserPaths paths = new UserPaths(impatient, STRANGER);
-    return path -> paths.maySee(NativeText.of(path));
+    return path -> paths.maySee(RawNames.of(path));
   }
 
   /** The mount works without this socket, as it must for root of a user namespace. */
-  private void openToUsers(UserView view, MountTable.Mount mount, Lifetimes lifetimes) {
+  private void openToUsers(UserView view, MountTable.Mount mount, ResourceCloser closer) {
     MetadataClient metadata = view.tree().metadata();
     try {
-      lifetimes.add(
+      closer.add(
           "control for users",
           ControlServer.forAllUsers(
               parts.session().transports().environment(),
@@ -197,7 +197,7 @@ record NodeAdministration(
                 return handlersOf(new UserPaths(metadata, user, seen), view);
               }));
     } catch (IOException e) {
-      LOG.info("Other users cannot run commands on this mount: {}", Directories.explain(e));
+      LOG.info("Other users cannot run commands on this mount: {}", DefaultDirectories.explain(e));
     }
   }
 
@@ -225,9 +225,9 @@ record NodeAdministration(
             ofCommands,
             transports.fabric(),
             calls,
-            ReplicaControl.PATIENCE);
-    ReplicaControl cached =
-        new ReplicaControl(ofCommands, transports.lifetimes().add("hosts of commands", peers));
+            CachedCopyControl.PATIENCE);
+    CachedCopyControl cached =
+        new CachedCopyControl(ofCommands, transports.lifetimes().add("hosts of commands", peers));
     return new UserView(
         parts.session().name(),
         new TreeControl(ofCommands, calls),
@@ -256,7 +256,7 @@ record NodeAdministration(
             view.cached().newSurvey(),
             MoveControl.busyWith(environment, activity::readsAndWrites));
 
-    ReplicaControl cached = view.cached();
+    CachedCopyControl cached = view.cached();
     return List.of(
         on(ControlCommand.STATUS, _ -> status.now()),
         on(ControlCommand.IDENTIFY, _ -> MountedNodes.identity(parts.entry(), deployment)),

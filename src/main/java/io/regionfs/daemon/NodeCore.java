@@ -14,7 +14,7 @@ import io.regionfs.caching.disk.PieceStore;
 import io.regionfs.caching.origin.BucketLogins;
 import io.regionfs.caching.origin.OriginClient;
 import io.regionfs.caching.origin.OriginService;
-import io.regionfs.client.Lifetimes;
+import io.regionfs.client.ResourceCloser;
 import io.regionfs.client.RpcDispatcher;
 import io.regionfs.client.Session;
 import io.regionfs.client.Transports;
@@ -27,9 +27,9 @@ import io.regionfs.memory.homes.RemoteOptions;
 import io.regionfs.memory.parts.ClusterRegions;
 import io.regionfs.memory.remote.RemoteRegions;
 import io.regionfs.memory.remote.WriteLeases;
-import io.regionfs.memory.replication.FileHomes;
 import io.regionfs.memory.replication.HeldJournals;
 import io.regionfs.memory.replication.JournalSessions;
+import io.regionfs.memory.replication.LayoutService;
 import io.regionfs.memory.replication.Replicator;
 import io.regionfs.memory.server.HomeHandler;
 import io.regionfs.memory.store.LentMemory;
@@ -58,7 +58,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Puts together what lies below a node's mount: this host's memory, its way to that of the others,
  * and the filesystem on both. It knows no device and no kernel, so the simulator runs it too. The
- * {@code open} methods are called in their order here. The session's lifetimes close all.
+ * {@code open} methods are called in their order here. The session's {@code ResourceCloser} closes
+ * all.
  */
 @SuppressWarnings("MustBeClosedChecker")
 public final class NodeCore {
@@ -106,7 +107,7 @@ public final class NodeCore {
   private final Setup setup;
   private final MountFlags flags;
   private final Environment environment;
-  private final Lifetimes lifetimes;
+  private final ResourceCloser closer;
   private final MetadataClient metadata;
   private final MetadataClient impatient;
   private final Fabric fabric;
@@ -128,14 +129,14 @@ public final class NodeCore {
     this.setup = setup;
     flags = setup.flags;
     environment = transports.environment();
-    lifetimes = transports.lifetimes();
+    closer = transports.lifetimes();
     metadata = session.metadata();
     impatient = transports.metadata("status", setup.replicas, STATUS_PATIENCE);
     fabric = transports.fabric();
     transport = transports.calls();
     leases = new WriteLeases(session.node());
     remote =
-        lifetimes.add(
+        closer.add(
             "remote regions",
             new RemoteRegions(
                 environment, metadata, fabric, transport, transports.remoteOptions(), leases));
@@ -146,7 +147,7 @@ public final class NodeCore {
    */
   public LentMemory openMemory(MountRecords records, Path base) throws IOException {
     lent =
-        lifetimes.add(
+        closer.add(
             "lent memory",
             LentMemory.open(environment, setup.memory, fabric, setup.address, remote::newBuffer));
     cached = new CachedCopies(lent.spare());
@@ -172,7 +173,7 @@ public final class NodeCore {
     NodeId self = session.node();
     RemoteRegions copies = impatientRegions("regions of copies", COPY_TIMEOUT);
     HeldJournals journals =
-        lifetimes.add(
+        closer.add(
             "held journals",
             new HeldJournals(
                 lent,
@@ -183,20 +184,20 @@ public final class NodeCore {
     RemoteRegions copied = impatientRegions("regions to copy from", COPY_ATTEMPT);
     AllowanceService quotas = impatient.allowances(self, metadata);
     lent.limitBy(quotas, flags.timeout());
-    FileHomes homes = new FileHomesAtService(metadata, session.membership());
-    Replicator replicator = lifetimes.add("copies", new Replicator(lent, copies, homes, journals));
+    LayoutService homes = new MetadataLayoutService(metadata, session.membership());
+    Replicator replicator = closer.add("copies", new Replicator(lent, copies, homes, journals));
     JournalSessions backups =
-        lifetimes.add("backups of the journal", new JournalSessions(lent, replicator, copies));
+        closer.add("backups of the journal", new JournalSessions(lent, replicator, copies));
     ClusterRegions regions = new ClusterRegions(environment, self, lent, remote, metadata);
     RemoteRegions peers = impatientRegions("regions of peers", COPY_TIMEOUT);
     OriginClient origins =
-        lifetimes.add(
+        closer.add(
             "origins", new OriginClient(environment, metadata, transport, flags.timeout(), false));
     if (setup.disk != null) {
-      disk = lifetimes.add("disk cache", new DiskCache(environment, setup.disk));
+      disk = closer.add("disk cache", new DiskCache(environment, setup.disk));
     }
     SealedFiles sealed =
-        lifetimes.add(
+        closer.add(
             "sealed files",
             new SealedFiles(
                 new CacheHost(
@@ -211,8 +212,7 @@ public final class NodeCore {
                     !flags.readOnlyHost(),
                     disk)));
     regions.cacheBy(sealed);
-    HomeHandler calls =
-        lifetimes.add("home calls", new HomeHandler(lent, copied, replicator, leases));
+    HomeHandler calls = closer.add("home calls", new HomeHandler(lent, copied, replicator, leases));
     calls.answerCacheBy(sealed.calls());
     calls.answerBorrowersBy(new MappedFilesOfMount(mounted, succession != null));
     replicator.inventory().findUnreported();
@@ -220,13 +220,13 @@ public final class NodeCore {
     dispatcher.connectHome(calls);
     replicator.recover();
     home = new Home(replicator, backups, calls, regions, quotas, origins, sealed);
-    lifetimes.add("membership", session);
-    lifetimes.add("farewell", sealed::leave);
+    closer.add("membership", session);
+    closer.add("farewell", sealed::leave);
   }
 
   private RemoteRegions impatientRegions(String purpose, Duration limit) {
     RemoteOptions options = new RemoteOptions(limit, limit);
-    return lifetimes.add(
+    return closer.add(
         purpose, new RemoteRegions(environment, metadata, fabric, transport, options));
   }
 
@@ -290,7 +290,7 @@ public final class NodeCore {
     session.membership().start(this::load, new Duties());
     home().replicator.inventory().take();
     if (!flags.readOnlyHost()) {
-      lifetimes.add(
+      closer.add(
           "memory reserve",
           new MemoryReserve(lent(), setup.memory.files(), metadata.evictions(), session.node()));
     }
@@ -299,7 +299,7 @@ public final class NodeCore {
 
   private void acceptDelegations() throws IOException {
     LocalDirectories directories =
-        lifetimes.add(
+        closer.add(
             "delegated directories",
             new LocalDirectories(
                 metadata.delegationService(),
@@ -317,13 +317,13 @@ public final class NodeCore {
     MetadataClient changes =
         session.transports().metadata("cache", setup.replicas, IMPORT_PATIENCE);
     BucketLogins buckets =
-        lifetimes.add(
+        closer.add(
             "buckets", new BucketLogins(environment, metadata, home().origins, secret, clients));
     OriginService service = null;
     if (!flags.readOnlyHost()) {
       OriginFiles files = home().sealed.origins();
       service =
-          lifetimes.add(
+          closer.add(
               "calls about origins",
               new OriginService(
                   environment,

@@ -9,9 +9,9 @@ import io.regionfs.base.restart.TwinFile;
 import io.regionfs.base.restart.Waiter;
 import io.regionfs.base.restart.Watchdog;
 import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.CommandHints;
 import io.regionfs.daemon.admin.ControlCommand;
 import io.regionfs.daemon.admin.NodeStatus;
-import io.regionfs.daemon.admin.Program;
 import io.regionfs.daemon.admin.RestartMessages;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.daemon.state.LentDirectory;
@@ -46,7 +46,7 @@ final class NodeRestarts implements AutoCloseable {
   /** With the address that the node listens at. */
   private final NodeOptions options;
 
-  private final Launch launch;
+  private final LaunchSpec launch;
   private final MountRecords records;
   private final Path directory;
   private final Path note;
@@ -64,7 +64,8 @@ final class NodeRestarts implements AutoCloseable {
   @GuardedBy("this")
   private boolean ending;
 
-  NodeRestarts(NodeOptions options, Launch launch, MountRecords records, RunningMounts running) {
+  NodeRestarts(
+      NodeOptions options, LaunchSpec launch, MountRecords records, RunningMounts running) {
     this.options = options;
     this.launch = launch;
     this.records = records;
@@ -141,7 +142,7 @@ final class NodeRestarts implements AutoCloseable {
             "-o restart has no effect, because another program has removed files in "
                 + directory
                 + ": run "
-                + Program.command("restart", options.mountPoint());
+                + CommandHints.command("restart", options.mountPoint());
         LOG.warn("{}", trouble);
         MountRecords.discard(directory);
       }
@@ -165,10 +166,10 @@ final class NodeRestarts implements AutoCloseable {
   private Watchdog.Plan plan(boolean restarts, long successor) {
     return new Watchdog.Plan(
         note,
-        launch.inBackground() ? options.stateDirectory().resolve(Launch.LOG_FILE) : null,
+        launch.inBackground() ? options.stateDirectory().resolve(LaunchSpec.LOG_FILE) : null,
         launch.waiter(),
         restarts ? MountRecords.file(directory) : null,
-        launch.command(options.commandLine(), Launch.AFTER_CRASH),
+        launch.command(options.commandLine(), LaunchSpec.AFTER_CRASH),
         successor);
   }
 
@@ -248,9 +249,11 @@ final class NodeRestarts implements AutoCloseable {
   private ProcessHandle startSuccessor(RestartMessages.Restart request, int connection)
       throws IOException {
     List<String> command =
-        new Launch(request.program(), launch.inBackground(), launch.waiter())
+        new LaunchSpec(request.program(), launch.inBackground(), launch.waiter())
             .command(
-                request.commandLine(), Launch.AFTER_HANDOVER, Long.toString(MountRecords.VERSION));
+                request.commandLine(),
+                LaunchSpec.AFTER_HANDOVER,
+                Long.toString(MountRecords.VERSION));
     ProcessBuilder builder =
         new ProcessBuilder(command)
             .directory(new File("/"))
@@ -294,10 +297,13 @@ final class NodeRestarts implements AutoCloseable {
     String reason = logs;
     try (BufferedReader said = successor.inputReader(StandardCharsets.UTF_8)) {
       for (String line = said.readLine(); line != null; line = said.readLine()) {
-        if (line.equals(Launch.WARM) && warm.complete(true)) {
+        if (line.equals(LaunchSpec.WARM) && warm.complete(true)) {
           return;
         }
-        reason = line.startsWith(Launch.FAILED) ? line.substring(Launch.FAILED.length()) : reason;
+        reason =
+            line.startsWith(LaunchSpec.FAILED)
+                ? line.substring(LaunchSpec.FAILED.length())
+                : reason;
       }
     }
     if (warm.isDone()) {

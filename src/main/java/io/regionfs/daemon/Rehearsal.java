@@ -8,7 +8,7 @@ import io.regionfs.daemon.options.HugePageUse;
 import io.regionfs.daemon.options.MountFlags;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.daemon.options.SecretChoice;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.daemon.state.Discarding;
 import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.fs.FileSystem;
@@ -54,7 +54,7 @@ final class Rehearsal {
       return; // its secret may not allow it a cluster
     }
     LOG.info("A new process rehearses its start with an empty cluster");
-    Path state = Directories.makePrivate(real.stateDirectory().resolve("rehearsal"));
+    Path state = DefaultDirectories.makePrivate(real.stateDirectory().resolve("rehearsal"));
     NodeOptions options =
         new NodeOptions(
             state.resolve("nothing"),

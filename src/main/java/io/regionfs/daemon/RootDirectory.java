@@ -5,9 +5,9 @@ import io.regionfs.base.model.Attributes;
 import io.regionfs.base.model.Credentials;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.InodePermissions;
 import io.regionfs.base.model.Name;
 import io.regionfs.base.model.PermissionRules;
-import io.regionfs.base.model.ProtectedInode;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.options.MountFlags;
 import io.regionfs.daemon.options.RootAttributes;
@@ -53,12 +53,12 @@ final class RootDirectory implements PermissionRules.Inodes {
   }
 
   @Override
-  public ProtectedInode get(InodeId root) {
-    return new ProtectedInode(attributes, () -> new byte[0]); // no ACL permits chmod or chown
+  public InodePermissions get(InodeId root) {
+    return new InodePermissions(attributes, () -> new byte[0]); // no ACL permits chmod or chown
   }
 
   @Override
-  public @Nullable ProtectedInode named(InodeId directory, Name name) {
+  public @Nullable InodePermissions named(InodeId directory, Name name) {
     return null;
   }
 }

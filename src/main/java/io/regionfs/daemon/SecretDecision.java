@@ -2,13 +2,13 @@ package io.regionfs.daemon;
 
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.admin.Program;
+import io.regionfs.daemon.admin.CommandHints;
 import io.regionfs.daemon.meta.EmbeddedMetadata;
 import io.regionfs.daemon.meta.MetaOptions;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.daemon.options.SecretChoice;
+import io.regionfs.daemon.state.MetaReplicaIdentity;
 import io.regionfs.daemon.state.NodeState;
-import io.regionfs.daemon.state.ReplicaIdentity;
 import io.regionfs.daemon.state.SecretNote;
 import io.regionfs.net.auth.DefaultSecret;
 import java.io.IOException;
@@ -75,7 +75,7 @@ public record SecretDecision(DefaultSecret defaults, Duration patience) {
     return new SecretNote(state).exists() && defaults.find().isPresent();
   }
 
-  SecretChoice ofReplica(MetaOptions options, ReplicaIdentity identity)
+  SecretChoice ofReplica(MetaOptions options, MetaReplicaIdentity identity)
       throws IOException, InterruptedException {
     if (!options.secret().isUnsaid()) {
       return options.secret();
@@ -116,7 +116,7 @@ public record SecretDecision(DefaultSecret defaults, Duration patience) {
         throw missing(
             "all replicas need the same secret",
             "if none has it yet, make it with "
-                + Program.command("secret", "new")
+                + CommandHints.command("secret", "new")
                 + "; for a cluster without a secret, give --no-secret");
       }
       TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
@@ -136,7 +136,7 @@ public record SecretDecision(DefaultSecret defaults, Duration patience) {
     return existing(
         "the cluster of " + state + " has a secret",
         "if no host has it any more, stop all, and make another with "
-            + Program.command("secret", "new"));
+            + CommandHints.command("secret", "new"));
   }
 
   private SecretChoice toEncrypt() {

@@ -4,7 +4,7 @@ import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.client.RpcTransports;
 import io.regionfs.client.ServiceProbe;
 import io.regionfs.daemon.options.NodeOptions;
-import io.regionfs.daemon.state.ReplicaNote;
+import io.regionfs.daemon.state.MetaReplicasNote;
 import io.regionfs.net.auth.ClusterSecret;
 import io.regionfs.net.rpc.RpcTransport;
 import io.regionfs.net.verbs.disni.FabricSelection;
@@ -45,7 +45,7 @@ final class ServiceRoute {
    */
   void probe() throws IOException, InterruptedException {
     try (RpcTransport calls = open()) {
-      ServiceProbe.awaitService(calls, new ReplicaNote(options).addresses());
+      ServiceProbe.awaitService(calls, new MetaReplicasNote(options).addresses());
     }
   }
 }

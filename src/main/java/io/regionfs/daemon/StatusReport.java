@@ -2,9 +2,9 @@ package io.regionfs.daemon;
 
 import io.regionfs.client.Addresses;
 import io.regionfs.client.Transports;
-import io.regionfs.daemon.admin.Blocked;
 import io.regionfs.daemon.admin.MissingFeature;
 import io.regionfs.daemon.admin.NodeStatus;
+import io.regionfs.daemon.admin.UnavailablePath;
 import io.regionfs.daemon.monitor.ActivityReport;
 import io.regionfs.daemon.monitor.ClusterHealth;
 import io.regionfs.daemon.monitor.FabricReport;
@@ -92,9 +92,10 @@ final class StatusReport {
         blocked.getOmitted());
   }
 
-  private Blocked inMount(BlockedPath blocked) {
+  private UnavailablePath inMount(BlockedPath blocked) {
     String path = blocked.getPath().toStringUtf8();
-    return new Blocked(entry.mountPoint() + (path.equals("/") ? "" : path), blocked.getHost());
+    return new UnavailablePath(
+        entry.mountPoint() + (path.equals("/") ? "" : path), blocked.getHost());
   }
 
   private String ownTrouble(ClusterHealth health) {

@@ -93,7 +93,7 @@ final class Succession {
       new ServiceRoute(options).probe(); // the secret's file may have changed
     }
     Rehearsal.run(options);
-    System.out.println(Launch.WARM);
+    System.out.println(LaunchSpec.WARM);
     System.out.flush();
     while (true) {
       boolean running = Processes.isRunning(parent, start);

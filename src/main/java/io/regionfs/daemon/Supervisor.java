@@ -12,7 +12,7 @@ import io.regionfs.daemon.admin.ControlClient;
 import io.regionfs.daemon.admin.ControlCommand;
 import io.regionfs.daemon.admin.RestartMessages;
 import io.regionfs.daemon.options.NodeOptions;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.daemon.state.Discarding;
 import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.RunningMounts;
@@ -86,14 +86,15 @@ public final class Supervisor {
   }
 
   private final NodeOptions options;
-  private final Launch launch;
+  private final LaunchSpec launch;
   private final boolean standsIn;
   private final Orchestrator orchestrator;
-  private final Path runtime = Directories.makePrivate(Directories.ofThisProcess().runtime());
+  private final Path runtime =
+      DefaultDirectories.makePrivate(DefaultDirectories.ofThisProcess().runtime());
   private final RunningMounts running = new RunningMounts(runtime);
   private volatile boolean leaving;
   private final KeptConnection connection;
-  private final LeaseKeeper lease;
+  private final RestartNoticeSender lease;
   private @Nullable ProcessHandle child;
   private long nextAttempt = System.nanoTime();
   private String failure = "";
@@ -111,12 +112,13 @@ public final class Supervisor {
   public Supervisor(
       NodeOptions options, List<String> program, boolean standsIn, Orchestrator orchestrator) {
     this.options = options;
-    this.launch = new Launch(program, false, ProcessHandle.current().pid());
+    this.launch = new LaunchSpec(program, false, ProcessHandle.current().pid());
     this.standsIn = standsIn;
     this.orchestrator = orchestrator;
     Path note = running.watchdogNote(options.mountPoint());
     this.connection = new KeptConnection(note, standsIn);
-    this.lease = new LeaseKeeper(options, () -> node().isEmpty() && KeptConnection.exists(note));
+    this.lease =
+        new RestartNoticeSender(options, () -> node().isEmpty() && KeptConnection.exists(note));
   }
 
   /** Has {@link #run} return as soon as the mount can do without this container. */
@@ -255,7 +257,7 @@ public final class Supervisor {
     LOG.warn("No node serves the mount: this container starts one");
     report(failure.isEmpty() ? RESTARTING : failure);
     awaitServing(
-        Descriptors.startWith(command(Launch.AFTER_CRASH), connection.descriptor(), STDIN)
+        Descriptors.startWith(command(LaunchSpec.AFTER_CRASH), connection.descriptor(), STDIN)
             .toHandle());
   }
 
@@ -264,7 +266,8 @@ public final class Supervisor {
     MountRecords.Writer writer =
         MountRecords.writerIn(LentDirectory.base(options)); // fails for records of a later release
     LOG.info("Takes the mount over from process {}", writer.pid());
-    ProcessBuilder command = command(Launch.AFTER_HANDOVER, Long.toString(MountRecords.VERSION));
+    ProcessBuilder command =
+        command(LaunchSpec.AFTER_HANDOVER, Long.toString(MountRecords.VERSION));
     Process successor =
         NodeRestarts.startWarm(
             command.redirectOutput(ProcessBuilder.Redirect.PIPE),

@@ -13,7 +13,7 @@ import io.regionfs.daemon.admin.Deployment;
 import io.regionfs.daemon.admin.FileMessages;
 import io.regionfs.daemon.admin.HostMessages;
 import io.regionfs.metadata.ClusterNode;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.client.MetadataClient;
 import io.regionfs.net.rpc.RpcTransport;
 import io.regionfs.proto.Attributes;
@@ -126,7 +126,7 @@ record TreeControl(MetadataClient metadata, RpcTransport transport) {
 
   private static FileMessages.Entry describe(int directory, DirectoryEntry entry) {
     Attributes attributes = entry.getAttributes();
-    Layout layout = Messages.layout(attributes);
+    Layout layout = ProtoConversions.layout(attributes);
     List<NodeId> backups = layout.parts().stream().flatMap(part -> part.inSync().stream()).toList();
     return new FileMessages.Entry(
         directory,

@@ -6,8 +6,8 @@ import io.regionfs.base.model.Credentials;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.InodePermissions;
 import io.regionfs.base.model.Name;
-import io.regionfs.base.model.ProtectedInode;
 import io.regionfs.metadata.Metadata;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
@@ -25,9 +25,9 @@ final class UserPaths {
   private final Metadata metadata;
   private final Credentials user;
   private final CallerView view;
-  private final Map<Step, ProtectedInode> steps = new HashMap<>();
+  private final Map<Step, InodePermissions> steps = new HashMap<>();
   private final Map<InodeId, byte[]> acls = new HashMap<>();
-  private @Nullable ProtectedInode root;
+  private @Nullable InodePermissions root;
 
   private record Step(InodeId directory, String name) {}
 
@@ -57,17 +57,17 @@ final class UserPaths {
 
   /** Whether the user can list this directory by this path and stat its entries. */
   boolean mayList(String path, long inode) {
-    ProtectedInode found = resolve(path, false);
+    InodePermissions found = resolve(path, false);
     // A directory that was removed or renamed during a walk is refused like a forbidden one.
     return found != null
         && is(found, inode)
-        && found.permits(user, ProtectedInode.READ | ProtectedInode.EXECUTE);
+        && found.permits(user, InodePermissions.READ | InodePermissions.EXECUTE);
   }
 
   /** Whether the user can open this inode for reading by this path. */
   boolean mayRead(String path, long inode) {
-    ProtectedInode found = resolve(path, false);
-    return found != null && is(found, inode) && found.permits(user, ProtectedInode.READ);
+    InodePermissions found = resolve(path, false);
+    return found != null && is(found, inode) && found.permits(user, InodePermissions.READ);
   }
 
   /** Whether the user may be told this path. */
@@ -90,7 +90,7 @@ final class UserPaths {
     }
   }
 
-  private static boolean is(@Nullable ProtectedInode found, long inode) {
+  private static boolean is(@Nullable InodePermissions found, long inode) {
     return found != null && found.inode().value() == inode;
   }
 
@@ -100,22 +100,22 @@ final class UserPaths {
    * @param reveals the user may not know the names yet. So each must be in a directory that the
    *     user can list, or belong to the user, as a home directory below a parent of mode 711 does
    */
-  private @Nullable ProtectedInode resolve(String path, boolean reveals) {
+  private @Nullable InodePermissions resolve(String path, boolean reveals) {
     if (!view.sees(path)) {
       return null;
     }
     if (root == null) {
       root = protect(metadata.attributes(InodeId.ROOT));
     }
-    ProtectedInode at = root;
+    InodePermissions at = root;
     for (String name : path.split("/", -1)) {
       if (name.isEmpty()) {
         continue;
       }
-      ProtectedInode next =
-          at.permits(user, ProtectedInode.EXECUTE) ? lookup(at.inode(), name) : null;
+      InodePermissions next =
+          at.permits(user, InodePermissions.EXECUTE) ? lookup(at.inode(), name) : null;
       if (next == null
-          || (reveals && next.uid() != user.uid() && !at.permits(user, ProtectedInode.READ))) {
+          || (reveals && next.uid() != user.uid() && !at.permits(user, InodePermissions.READ))) {
         return null;
       }
       at = next;
@@ -123,7 +123,7 @@ final class UserPaths {
     return at;
   }
 
-  private @Nullable ProtectedInode lookup(InodeId directory, String name) {
+  private @Nullable InodePermissions lookup(InodeId directory, String name) {
     try {
       return steps.computeIfAbsent(
           new Step(directory, name),
@@ -138,8 +138,8 @@ final class UserPaths {
     }
   }
 
-  private ProtectedInode protect(Attributes attributes) {
-    return new ProtectedInode(
+  private InodePermissions protect(Attributes attributes) {
+    return new InodePermissions(
         attributes, () -> acls.computeIfAbsent(attributes.inode(), this::acl));
   }
 

@@ -1,11 +1,11 @@
 package io.regionfs.daemon;
 
+import io.regionfs.daemon.admin.CachedCopyMessages.Files;
+import io.regionfs.daemon.admin.CachedCopyMessages.Outcome;
+import io.regionfs.daemon.admin.CachedCopyMessages.Report;
+import io.regionfs.daemon.admin.CachedCopyMessages.Reports;
+import io.regionfs.daemon.admin.CachedCopyMessages.Request;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.admin.ReplicaMessages.Files;
-import io.regionfs.daemon.admin.ReplicaMessages.Outcome;
-import io.regionfs.daemon.admin.ReplicaMessages.Report;
-import io.regionfs.daemon.admin.ReplicaMessages.Reports;
-import io.regionfs.daemon.admin.ReplicaMessages.Request;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -16,7 +16,7 @@ import java.util.stream.IntStream;
  * Passes on the {@code prefetch} of an ordinary user or a container, for the files that it could
  * also load by reading them.
  */
-record UserPrefetches(ReplicaControl control, UserPaths paths) {
+record UserPrefetches(CachedCopyControl control, UserPaths paths) {
   private static final Outcome DENIED =
       new Outcome(true, 0, "you may not read it, or it has been replaced");
 

@@ -1,6 +1,6 @@
 package io.regionfs.daemon;
 
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.admin.ControlCommand;
 import io.regionfs.daemon.admin.ControlServer;
@@ -21,7 +21,7 @@ import java.util.function.BiPredicate;
 record UserView(
     String self,
     TreeControl tree,
-    ReplicaControl cached,
+    CachedCopyControl cached,
     RegionReporter regions,
     QuotaControl quotas,
     ActivityReport activity,
@@ -87,7 +87,7 @@ record UserView(
             .filter(quota ->
                 quota.directory() == null
                     ? uid.equals(quota.user())
-                    : paths.maySee(NativeText.of(quota.directory().substring(prefix))))
+                    : paths.maySee(RawNames.of(quota.directory().substring(prefix))))
             .toList());
   }
 }

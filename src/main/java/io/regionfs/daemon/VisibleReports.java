@@ -1,7 +1,7 @@
 package io.regionfs.daemon;
 
 import io.regionfs.base.model.FsException;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.daemon.admin.ActivityReply;
 import io.regionfs.daemon.admin.CacheUse;
 import io.regionfs.daemon.admin.Locks;
@@ -45,7 +45,7 @@ record VisibleReports(UserPaths paths) {
     if (use.path() == null) {
       return false;
     }
-    String path = NativeText.of(use.path());
+    String path = RawNames.of(use.path());
     return paths.maySee(path, use.inode()) && paths.mayRead(path, use.inode());
   }
 
@@ -71,7 +71,7 @@ record VisibleReports(UserPaths paths) {
         visible(
             all.blocked(),
             all.metadata(),
-            one -> paths.view().sees(NativeText.of(one.path().substring(prefix)))),
+            one -> paths.view().sees(RawNames.of(one.path().substring(prefix)))),
         0);
   }
 
@@ -113,14 +113,14 @@ record VisibleReports(UserPaths paths) {
     return visible(
         all,
         service,
-        file -> file.path() != null && paths.maySee(NativeText.of(file.path()), file.inode()));
+        file -> file.path() != null && paths.maySee(RawNames.of(file.path()), file.inode()));
   }
 
   private List<CacheUse> caches(List<CacheUse> all, NodeStatus.Service service) {
     return visible(
         all,
         service,
-        cache -> cache.directory() == null || paths.maySee(NativeText.of(cache.directory())));
+        cache -> cache.directory() == null || paths.maySee(RawNames.of(cache.directory())));
   }
 
   private static <T> List<T> visible(List<T> all, NodeStatus.Service service, Predicate<T> shown) {

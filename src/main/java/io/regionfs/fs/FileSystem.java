@@ -66,7 +66,7 @@ public interface FileSystem {
   /**
    * Whether it is certain that the program has these rights.
    *
-   * @param wanted bits of {@link io.regionfs.base.model.ProtectedInode}
+   * @param wanted bits of {@link io.regionfs.base.model.InodePermissions}
    */
   default boolean permits(Attributes inode, Caller caller, int wanted) {
     return false;

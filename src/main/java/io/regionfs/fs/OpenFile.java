@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 public interface OpenFile extends AutoCloseable {
   /** See {@link io.regionfs.memory.Region#read}. EBADF if not open for reading. */
-  void read(long offset, int length, TransferBuffer staging, ReadSink sink);
+  void read(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink);
 
   /**
    * Writes all {@code length} bytes that start {@code position} bytes into the buffer. With {@code
@@ -74,14 +74,14 @@ public interface OpenFile extends AutoCloseable {
    * Fills pages of the kernel's cache, for a mapping. As {@link #read}, but keeps a copy of the
    * pages until {@link #writePages}.
    */
-  default void readPages(long offset, int length, TransferBuffer staging, ReadSink sink) {
-    read(offset, length, staging, sink);
+  default void readPages(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
+    read(offset, length, bounceBuffer, sink);
   }
 
   /** The same, with bytes that may have been fetched ahead. A sealed file has its cached copy. */
   default void readPages(
-      long offset, int length, TransferBuffer staging, FetchedBytes ahead, ReadSink sink) {
-    readPages(offset, length, staging, sink);
+      long offset, int length, TransferBuffer bounceBuffer, FetchedBytes ahead, ReadSink sink) {
+    readPages(offset, length, bounceBuffer, sink);
   }
 
   /**

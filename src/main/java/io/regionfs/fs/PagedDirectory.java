@@ -7,10 +7,10 @@ import io.regionfs.base.model.FileType;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.metadata.LastReportedException;
-import io.regionfs.metadata.Messages;
 import io.regionfs.metadata.Metadata;
 import io.regionfs.metadata.Metadata.DirectoryPage;
 import io.regionfs.metadata.Metadata.Entry;
+import io.regionfs.metadata.ProtoConversions;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -68,7 +68,7 @@ final class PagedDirectory implements OpenDirectory {
   private static boolean isClosed(Metadata metadata, InodeId directory) {
     try {
       byte[] name = Metadata.ORIGIN.getBytes(StandardCharsets.UTF_8);
-      return Messages.isClosed(metadata.xattr(directory, name));
+      return ProtoConversions.isClosed(metadata.xattr(directory, name));
     } catch (LastReportedException _) {
       return false; // an origin's directories are not delegated
     } catch (FsException e) {

@@ -1,7 +1,6 @@
 package io.regionfs.fs;
 
 import io.regionfs.base.model.AttributeChange.Kill;
-import io.regionfs.base.model.Attributes;
 import io.regionfs.base.model.Caller;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FallocateMode;
@@ -14,12 +13,12 @@ import io.regionfs.fs.inodes.OpenInodes;
 import io.regionfs.fs.inodes.SmallFiles;
 import io.regionfs.fs.pages.FetchedBytes;
 import io.regionfs.memory.BackingFile;
-import io.regionfs.memory.Changes.Range;
 import io.regionfs.memory.OffsetChecks;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.RegionCopy;
 import io.regionfs.memory.TransferBuffer;
+import io.regionfs.memory.WrittenRanges.Range;
 import io.regionfs.metadata.LossMark;
 import java.time.Instant;
 import java.util.List;
@@ -100,49 +99,49 @@ final class RegionFile implements OpenFile {
   }
 
   @Override
-  public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
+  public void read(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
     checkRead(offset, length);
     requireWhole();
-    if (mayBeSmall() && small.read(offset, length, staging, sink, false)) {
+    if (mayBeSmall() && small.read(offset, length, bounceBuffer, sink, false)) {
       return;
     }
     Region region = regionIfWritten();
     if (region == null) {
-      sink.accept(staging.address(), 0);
+      sink.accept(bounceBuffer.address(), 0);
       return;
     }
     try {
-      region.read(offset, length, staging, forWords(sink));
+      region.read(offset, length, bounceBuffer, forWords(sink));
     } catch (FsException e) {
       throw explained(e);
     }
   }
 
   @Override
-  public void readPages(long offset, int length, TransferBuffer staging, ReadSink sink) {
-    readPages(offset, length, staging, FetchedBytes.NONE, sink);
+  public void readPages(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
+    readPages(offset, length, bounceBuffer, FetchedBytes.NONE, sink);
   }
 
   @Override
   public void readPages(
-      long offset, int length, TransferBuffer staging, FetchedBytes ahead, ReadSink sink) {
+      long offset, int length, TransferBuffer bounceBuffer, FetchedBytes ahead, ReadSink sink) {
     checkRead(offset, length);
     losses.requirePagesReadable(length);
     if (mayBeSmall()
         && hold.inode()
             .pages()
             .tryReadUnrecorded(
-                offset, length, () -> small.read(offset, length, staging, sink, true))) {
+                offset, length, () -> small.read(offset, length, bounceBuffer, sink, true))) {
       return;
     }
     Region region = regionIfWritten();
     if (region == null) {
-      sink.accept(staging.address(), 0);
+      sink.accept(bounceBuffer.address(), 0);
       return;
     }
     try {
       Range pages = new Range(offset, offset + length);
-      hold.inode().pages().read(region, pages, staging, ahead, forWords(sink));
+      hold.inode().pages().read(region, pages, bounceBuffer, ahead, forWords(sink));
     } catch (FsException e) {
       throw explained(e);
     }

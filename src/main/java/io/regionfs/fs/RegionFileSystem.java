@@ -29,13 +29,13 @@ import io.regionfs.fs.options.FsOptions;
 import io.regionfs.fs.options.Lifetime;
 import io.regionfs.fs.pages.InodePages;
 import io.regionfs.fs.pages.TwinEvictor;
+import io.regionfs.fs.xattrs.ElementSizeAttribute;
 import io.regionfs.fs.xattrs.ExportAttributes;
 import io.regionfs.fs.xattrs.ExtendedAttributes;
 import io.regionfs.fs.xattrs.HomeAttribute;
 import io.regionfs.fs.xattrs.HomeChoice;
 import io.regionfs.fs.xattrs.Placement;
 import io.regionfs.fs.xattrs.SealAttribute;
-import io.regionfs.fs.xattrs.WordAttribute;
 import io.regionfs.memory.Regions;
 import io.regionfs.memory.TransferBuffer;
 import io.regionfs.memory.words.WordWaits;
@@ -152,7 +152,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
             new ExportAttributes(metadata, self, exporters),
             seals,
             new HomeAttribute(metadata, regions, self, homes),
-            new WordAttribute(metadata, inodes::learnWordSize),
+            new ElementSizeAttribute(metadata, inodes::learnWordSize),
             regions,
             emptyFiles,
             this::refresh,
@@ -222,7 +222,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
 
   @Override
   public boolean permits(Attributes inode, Caller caller, int wanted) {
-    return new RequestingProgram(caller).has(wanted, new ProtectedInodes(this).of(inode));
+    return new RequestingProgram(caller).has(wanted, new InodePermissionsLookup(this).of(inode));
   }
 
   @Override

@@ -77,16 +77,17 @@ final class SealedFile implements OpenFile {
   }
 
   @Override
-  public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
-    read(offset, length, staging, sink, false);
+  public void read(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
+    read(offset, length, bounceBuffer, sink, false);
   }
 
   @Override
-  public void readPages(long offset, int length, TransferBuffer staging, ReadSink sink) {
-    read(offset, length, staging, sink, true);
+  public void readPages(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
+    read(offset, length, bounceBuffer, sink, true);
   }
 
-  private void read(long offset, int length, TransferBuffer staging, ReadSink sink, boolean pages) {
+  private void read(
+      long offset, int length, TransferBuffer bounceBuffer, ReadSink sink, boolean pages) {
     requireUsable();
     OffsetChecks.checkOffset(offset);
     OffsetChecks.checkOffset(length);
@@ -95,11 +96,11 @@ final class SealedFile implements OpenFile {
     try {
       Region region = inode.regionIfWritten();
       if (region == null) {
-        sink.accept(staging.address(), 0);
+        sink.accept(bounceBuffer.address(), 0);
       } else if (pages) {
-        region.readPages(offset, length, staging, sink);
+        region.readPages(offset, length, bounceBuffer, sink);
       } else {
-        region.read(offset, length, staging, sink);
+        region.read(offset, length, bounceBuffer, sink);
       }
     } catch (FsException e) {
       throw inode.explained(e, host.ended);

@@ -1,7 +1,7 @@
 package io.regionfs.jobs;
 
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.admin.Program;
+import io.regionfs.daemon.admin.CommandHints;
 import io.regionfs.jobs.agent.Agent;
 import io.regionfs.jobs.agent.ClusterPlan;
 import io.regionfs.jobs.agent.WorkDirectory;
@@ -84,7 +84,7 @@ final class AgentScript {
   private static String ofCommand(String job, List<String> arguments, boolean lifeline)
       throws IOException {
     return variable("job", job)
-        + variable("called", Program.called())
+        + variable("called", CommandHints.called())
         + variable("lifeline", lifeline ? "yes" : "")
         + variable("columns", System.getenv().getOrDefault("COLUMNS", ""))
         + arguments.stream()
@@ -146,7 +146,7 @@ final class AgentScript {
     return name + "=" + quote(value.toString()) + "\n";
   }
 
-  /** Not {@code ShellWords}: dash does not know its form for control characters. */
+  /** Not {@code ShellQuoting}: dash does not know its form for control characters. */
   static String quote(String text) {
     return "'" + text.replace("'", "'\\''") + "'";
   }

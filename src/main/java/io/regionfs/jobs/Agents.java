@@ -1,6 +1,6 @@
 package io.regionfs.jobs;
 
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.admin.NodeStatus;
 import io.regionfs.jobs.agent.AgentCall;
@@ -222,7 +222,7 @@ public final class Agents implements AutoCloseable {
         long bytes = sent.keySet().stream().mapToLong(this::bytesOf).sum() - bytesBefore;
         reporter.progress(
             step
-                + (bytes > 0 ? ", " + Sizes.format(bytes) + " so far" : "")
+                + (bytes > 0 ? ", " + SizeFormat.format(bytes) + " so far" : "")
                 + ": waiting for "
                 + Reporter.some(waiting));
         if (!answers.tryAcquire(Silence.TICK_MILLIS, TimeUnit.MILLISECONDS)) {

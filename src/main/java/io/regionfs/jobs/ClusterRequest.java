@@ -1,7 +1,7 @@
 package io.regionfs.jobs;
 
 import io.regionfs.base.model.UserInput;
-import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.ShellQuoting;
 import io.regionfs.jobs.agent.ClusterPlan;
 import io.regionfs.jobs.agent.HostAddress;
 import io.regionfs.jobs.agent.RdmaOptions;
@@ -87,7 +87,7 @@ public record ClusterRequest(
       found.add("--memory-dir");
     }
     if (!mounts.options.isEmpty() && !mounts.options.equals(has.options())) {
-      found.add("-o " + ShellWords.quote(String.join(",", mounts.options)));
+      found.add("-o " + ShellQuoting.quote(String.join(",", mounts.options)));
     }
     if (links.network.isPresent()
         && addresses.stream()

@@ -5,8 +5,8 @@ import io.regionfs.base.posix.processes.Inheritance;
 import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.base.posix.processes.SpawnedProcess;
 import io.regionfs.base.posix.processes.ThisProcess;
-import io.regionfs.daemon.Launch;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.LaunchSpec;
+import io.regionfs.daemon.state.DefaultDirectories;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -43,7 +43,8 @@ public final class CommandTree implements AutoCloseable {
       throws IOException {
     // A working directory that was entered before the mount existed lies beneath the mount.
     Optional<Path> covered =
-        Optional.of(Path.of("").toAbsolutePath()).filter(Directories.resolved(mountPoint)::equals);
+        Optional.of(Path.of("").toAbsolutePath())
+            .filter(DefaultDirectories.resolved(mountPoint)::equals);
     SpawnedProcess process = SpawnedProcess.start(words, inherited, covered);
     command = process.pid();
     started = ProcessHandle.of(command);
@@ -62,7 +63,7 @@ public final class CommandTree implements AutoCloseable {
       }
       // After a crash of this host's node, its successor is an orphan too.
       if (Processes.isRunning(child)
-          && !read(child, "cmdline").contains("\0" + Launch.IN_BACKGROUND + "\0")) {
+          && !read(child, "cmdline").contains("\0" + LaunchSpec.IN_BACKGROUND + "\0")) {
         roots.add(child);
       }
     }

@@ -1,6 +1,6 @@
 package io.regionfs.jobs;
 
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.jobs.agent.ClusterPlan;
 import io.regionfs.jobs.agent.WorkDirectory;
 import java.io.IOException;
@@ -38,7 +38,7 @@ public record HostRequest(
         hosts.addAll(HostList.ofFile(Files.readAllBytes(hostfile)));
       } catch (IOException e) {
         throw new IllegalArgumentException(
-            "cannot read " + hostfile + ": " + Directories.reason(e), e);
+            "cannot read " + hostfile + ": " + DefaultDirectories.reason(e), e);
       } catch (IllegalArgumentException e) {
         throw new IllegalArgumentException(hostfile + ", " + e.getMessage(), e);
       }

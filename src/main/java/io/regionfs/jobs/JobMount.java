@@ -2,8 +2,8 @@ package io.regionfs.jobs;
 
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.admin.Program;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.admin.CommandHints;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.jobs.agent.Slurm;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -57,7 +57,7 @@ public final class JobMount implements RemoteMount {
     MountTable mounts = MountTable.now();
     if (RemoteCluster.isMountedHere(paths)
         || RemoteCluster.isMountedHere(
-            paths.stream().map(path -> Directories.mountPoint(path, mounts)).toList())) {
+            paths.stream().map(path -> DefaultDirectories.mountPoint(path, mounts)).toList())) {
       return Optional.empty();
     }
     Map<String, List<String>> jobs = running();
@@ -84,7 +84,7 @@ public final class JobMount implements RemoteMount {
               .formatted(
                   Reporter.some(jobs.keySet()),
                   jobs.keySet().iterator().next(),
-                  Program.command((Object[]) command.split(" ", -1))));
+                  CommandHints.command((Object[]) command.split(" ", -1))));
     }
     return jobs.isEmpty()
         ? Optional.empty()
@@ -103,8 +103,8 @@ public final class JobMount implements RemoteMount {
     return squeue("--states=RUNNING", "--format=%A %Z")
         .lines()
         .map(line -> line.split(" ", 2))
-        .filter(
-            words -> words.length == 2 && Directories.resolved(Path.of(words[1])).equals(directory))
+        .filter(words ->
+            words.length == 2 && DefaultDirectories.resolved(Path.of(words[1])).equals(directory))
         .map(words -> words[0])
         .collect(Collectors.toSet());
   }

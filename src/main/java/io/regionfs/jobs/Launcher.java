@@ -1,7 +1,7 @@
 package io.regionfs.jobs;
 
 import io.regionfs.base.posix.SearchPaths;
-import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.ShellQuoting;
 import io.regionfs.client.Addresses;
 import io.regionfs.jobs.agent.Slurm;
 import java.io.IOException;
@@ -146,6 +146,6 @@ public record Launcher(Job job, @Nullable String sshConfig, boolean leavesStep) 
       return "";
     }
     return "check that %s %s logs in without asking anything"
-        .formatted(ShellWords.command(ssh().toArray()), host);
+        .formatted(ShellQuoting.command(ssh().toArray()), host);
   }
 }

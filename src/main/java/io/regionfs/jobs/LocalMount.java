@@ -3,8 +3,8 @@ package io.regionfs.jobs;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.options.MountWords;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.options.GenericMountOptions;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.jobs.agent.AgentCall;
 import io.regionfs.jobs.agent.ClusterPlan;
 import java.io.IOException;
@@ -43,7 +43,7 @@ final class LocalMount {
 
   private boolean isMounted() {
     MountTable mounts = MountTable.now();
-    return mounts.isRegionFs(Directories.mountPoint(mountPoint, mounts));
+    return mounts.isRegionFs(DefaultDirectories.mountPoint(mountPoint, mounts));
   }
 
   /** Returns the plan with this host. It may be in it already, under any of its names. */
@@ -79,7 +79,7 @@ final class LocalMount {
     NetworkSearch.Found network = new NetworkSearch(agents, options, Optional.of(plan)).among(all);
 
     List<String> mountOptions =
-        MountWords.split(plan.members().get(0).settings().options()).stream()
+        GenericMountOptions.split(plan.members().get(0).settings().options()).stream()
             .filter(word -> !word.replace('_', '-').matches(OF_LENDERS))
             .toList();
     List<ClusterPlan.Member> hosts = new ArrayList<>(plan.members());

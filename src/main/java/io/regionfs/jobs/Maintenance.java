@@ -1,10 +1,10 @@
 package io.regionfs.jobs;
 
 import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.CommandHints;
 import io.regionfs.daemon.admin.ControlCommand;
 import io.regionfs.daemon.admin.NodeStatus;
-import io.regionfs.daemon.admin.Program;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.jobs.agent.Agent;
 import io.regionfs.jobs.agent.ClusterPlan;
@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A drain succeeds only if its host may reboot together with all other drained hosts. So the
  * host must have no replica, and get none: the host is marked as drained first, and the plan is
- * then read under the lock that every {@link ReplicaMover} holds.
+ * then read under the lock that every {@link MetaReplicaMover} holds.
  */
 public final class Maintenance {
   private final Reporter reporter;
@@ -77,7 +77,7 @@ public final class Maintenance {
       List<String> hosts = List.of(host, plan.replicas().get(0).host());
       reporter.say(
           "to bring %s back after its unmount or reboot, run: %s"
-              .formatted(name, Program.command(plan.arguments("up", hosts).toArray())));
+              .formatted(name, CommandHints.command(plan.arguments("up", hosts).toArray())));
     }
   }
 
@@ -99,7 +99,7 @@ public final class Maintenance {
       }
       plan = work.plan().orElseThrow(this::ended);
     } catch (IOException e) {
-      throw new CommandException(Directories.explain(e), e);
+      throw new CommandException(DefaultDirectories.explain(e), e);
     }
   }
 
@@ -109,7 +109,7 @@ public final class Maintenance {
 
   /** Other replicas that are a majority do not suffice: a later drain may remove one of them. */
   private CommandException staying(String name, String failure) {
-    String again = Program.command("drain", name, plan.mountPoint());
+    String again = CommandHints.command("drain", name, plan.mountPoint());
     if (failure.isEmpty()) {
       return new CommandException(
           risk(name) + ". No other host is up and not drained: bring one back, and run: " + again);
@@ -169,8 +169,8 @@ public final class Maintenance {
         String cure =
             ". To move it, run: %s && %s"
                 .formatted(
-                    Program.command(plan.arguments("up", List.of(replica.host())).toArray()),
-                    Program.command("umount", "--drain", plan.mountPoint()));
+                    CommandHints.command(plan.arguments("up", List.of(replica.host())).toArray()),
+                    CommandHints.command("umount", "--drain", plan.mountPoint()));
         reporter.say(risk(name) + (canMove() && plan.members().size() > 1 ? cure : ""));
       }
     }
@@ -218,8 +218,9 @@ public final class Maintenance {
           leaving.stream()
               .flatMap(name -> plan.hostNamed(name).stream())
               .collect(Collectors.toSet());
-      ReplicaMover started =
-          new ReplicaMover(new ReplicaAgents(agents, members, survey.unreachable()), plan, hosts);
+      MetaReplicaMover started =
+          new MetaReplicaMover(
+              new MetaReplicaAgents(agents, members, survey.unreachable()), plan, hosts);
 
       try {
         started.run();
@@ -230,7 +231,7 @@ public final class Maintenance {
       }
       return "";
     } catch (IOException e) {
-      return Directories.explain(e);
+      return DefaultDirectories.explain(e);
     } catch (CommandException e) {
       return String.valueOf(e.getMessage());
     }

@@ -1,7 +1,7 @@
 package io.regionfs.jobs;
 
-import io.regionfs.base.posix.NativeText;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.base.posix.RawNames;
+import io.regionfs.daemon.state.DefaultDirectories;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -31,7 +31,7 @@ public record MissingCommand(int exitCode, String reason) {
                 .toList();
     if (places.stream()
         .anyMatch(place ->
-            NativeText.hasReplacedBytes(place.toAbsolutePath().toString())
+            RawNames.hasReplacedBytes(place.toAbsolutePath().toString())
                 || mayAppear(place.toAbsolutePath(), mountPoint)
                 || (Files.isRegularFile(place) && Files.isExecutable(place)))) {
       return Optional.empty();
@@ -62,6 +62,8 @@ public record MissingCommand(int exitCode, String reason) {
         return true;
       }
     }
-    return Directories.resolved(place).normalize().startsWith(Directories.resolved(mountPoint));
+    return DefaultDirectories.resolved(place)
+        .normalize()
+        .startsWith(DefaultDirectories.resolved(mountPoint));
   }
 }

@@ -1,6 +1,6 @@
 package io.regionfs.jobs;
 
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.jobs.agent.HostAddress;
 import io.regionfs.net.verbs.disni.FabricRequest.Wish;
 import java.io.IOException;
@@ -150,7 +150,7 @@ record NetworkChoice(Map<String, HostAddress> addresses, boolean rdma) {
         .formatted(
             some(HostAddress::network),
             some(this::cardOf),
-            megabits() == 0 ? "" : ", " + Sizes.linkSpeed(megabits()));
+            megabits() == 0 ? "" : ", " + SizeFormat.linkSpeed(megabits()));
   }
 
   private String some(Function<HostAddress, String> part) {

@@ -1,6 +1,6 @@
 package io.regionfs.jobs;
 
-import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.CountFormat;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.jobs.agent.AgentCall;
 import io.regionfs.jobs.agent.ClusterPlan;
@@ -38,7 +38,7 @@ record NetworkSearch(Agents agents, ClusterRequest options, Optional<ClusterPlan
           : "%s and %s (%s)"
               .formatted(
                   choice.text(),
-                  Counts.of(further.size(), "more link"),
+                  CountFormat.of(further.size(), "more link"),
                   NetworkChoice.cardsOf(further));
     }
   }
@@ -133,7 +133,7 @@ record NetworkSearch(Agents agents, ClusterRequest options, Optional<ClusterPlan
                 .formatted(
                     choice.rdma() ? "RDMA" : "TCP",
                     choice.text(),
-                    Counts.of(failures.size(), "host"),
+                    CountFormat.of(failures.size(), "host"),
                     first.getKey(),
                     first.getValue()));
   }

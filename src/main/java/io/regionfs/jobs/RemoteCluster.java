@@ -1,9 +1,9 @@
 package io.regionfs.jobs;
 
-import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.ShellQuoting;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.admin.Program;
+import io.regionfs.daemon.admin.CommandHints;
 import io.regionfs.jobs.agent.ClusterPlan;
 import io.regionfs.jobs.agent.WorkDirectory;
 import java.io.IOException;
@@ -44,7 +44,7 @@ public final class RemoteCluster implements RemoteMount {
     if (plans.size() > 1) {
       throw new CommandException(
           "there are several clusters, name one: "
-              + ShellWords.command(plans.stream().map(ClusterPlan::mountPoint).toArray()));
+              + ShellQuoting.command(plans.stream().map(ClusterPlan::mountPoint).toArray()));
     }
     return plans.stream()
         .findFirst()
@@ -99,7 +99,7 @@ public final class RemoteCluster implements RemoteMount {
             .formatted(
                 mountPoint(),
                 Reporter.some(plan.hosts()),
-                Program.command("up", mountPoint()),
-                Program.command("down", mountPoint())));
+                CommandHints.command("up", mountPoint()),
+                CommandHints.command("down", mountPoint())));
   }
 }

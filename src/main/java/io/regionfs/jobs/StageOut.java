@@ -1,10 +1,10 @@
 package io.regionfs.jobs;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.options.MountWords;
+import io.regionfs.daemon.options.GenericMountOptions;
 import io.regionfs.jobs.agent.AgentCall;
 import io.regionfs.jobs.agent.ClusterPlan;
 import io.regionfs.jobs.agent.Journals;
@@ -88,7 +88,8 @@ public final class StageOut {
       throws InterruptedException {
     List<String> onceEmpty =
         plan.members().stream()
-            .filter(member -> !MountWords.split(member.settings().options()).contains("nonempty"))
+            .filter(member ->
+                !GenericMountOptions.split(member.settings().options()).contains("nonempty"))
             .map(ClusterPlan.Member::host)
             .filter(hosts::contains)
             .toList();
@@ -161,7 +162,7 @@ public final class StageOut {
   private void addFailures(List<String> more) {
     more.stream().limit(MOST_FAILURES).forEach(failures::add);
     if (more.size() > MOST_FAILURES) {
-      failures.add("the same for " + Counts.files(more.size() - MOST_FAILURES) + " more");
+      failures.add("the same for " + CountFormat.files(more.size() - MOST_FAILURES) + " more");
     }
   }
 
@@ -269,13 +270,15 @@ public final class StageOut {
 
   private void sayFiles(String format, List<String> names) {
     if (!names.isEmpty()) {
-      agents.reporter().say(format.formatted(Counts.files(names.size()), staging.some(names)));
+      agents.reporter().say(format.formatted(CountFormat.files(names.size()), staging.some(names)));
     }
   }
 
   private void sayUnchanged(long count) {
     if (count > 0) {
-      agents.reporter().say("left out " + Counts.files(count) + " that the job has not changed");
+      agents
+          .reporter()
+          .say("left out " + CountFormat.files(count) + " that the job has not changed");
     }
   }
 
@@ -358,11 +361,13 @@ public final class StageOut {
   private void say(List<String> remarks) {
     remarks.stream().limit(MOST_NAMED).forEach(agents.reporter()::say);
     if (remarks.size() > MOST_NAMED) {
-      agents.reporter().say("the same for " + Counts.files(remarks.size() - MOST_NAMED) + " more");
+      agents
+          .reporter()
+          .say("the same for " + CountFormat.files(remarks.size() - MOST_NAMED) + " more");
     }
   }
 
   private static String shown(String directory, String name) {
-    return directory + NativeText.shown(name.substring(1));
+    return directory + RawNames.shown(name.substring(1));
   }
 }

@@ -1,11 +1,11 @@
 package io.regionfs.jobs;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.model.Sizes;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.SizeFormat;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.jobs.agent.AgentCall;
 import io.regionfs.jobs.agent.ClusterPlan;
 import io.regionfs.jobs.agent.Fingerprint;
@@ -45,7 +45,7 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
       return checked(new Staging(agents, source, sharing), "--stage-in");
     } catch (IOException e) {
       throw new CommandException(
-          "cannot read --stage-in " + source + ": " + Directories.reason(e), e);
+          "cannot read --stage-in " + source + ": " + DefaultDirectories.reason(e), e);
     }
   }
 
@@ -64,7 +64,7 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
       }
     } catch (IOException e) {
       throw new CommandException(
-          "cannot write to --stage-out " + target + ": " + Directories.reason(e), e);
+          "cannot write to --stage-out " + target + ": " + DefaultDirectories.reason(e), e);
     }
   }
 
@@ -148,7 +148,7 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
           .reporter()
           .say(
               "skipped %s that vanished during the stage-in: %s"
-                  .formatted(Counts.files(vanished.size()), some(vanished)));
+                  .formatted(CountFormat.files(vanished.size()), some(vanished)));
     }
     String amount =
         amount(
@@ -163,7 +163,7 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
         names.stream()
             .sorted()
             .limit(MOST_NAMED)
-            .map(name -> outside + NativeText.shown(name.substring(1)))
+            .map(name -> outside + RawNames.shown(name.substring(1)))
             .collect(Collectors.joining(", "));
     return first
         + (names.size() > MOST_NAMED ? " and " + (names.size() - MOST_NAMED) + " more" : "");
@@ -182,7 +182,7 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
         .all(step, hosts, AgentCall.RECORD, host -> new AgentCall.Share(mount, share.apply(host)))
         .values()
         .forEach(part -> versions.putAll(part.versions()));
-    StagedInput input = new StagedInput(Directories.resolved(outside).toString(), versions);
+    StagedInput input = new StagedInput(DefaultDirectories.resolved(outside).toString(), versions);
     agents.all(step, hostsWithInput(plan), AgentCall.STORE_INPUT, host -> input);
   }
 
@@ -213,8 +213,8 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
   static String amount(List<AgentCall.Item> files, long directories) {
     return "%s (%s)"
         .formatted(
-            Counts.files(files.size() + directories),
-            Sizes.format(files.stream().mapToLong(AgentCall.Item::bytes).sum()));
+            CountFormat.files(files.size() + directories),
+            SizeFormat.format(files.stream().mapToLong(AgentCall.Item::bytes).sum()));
   }
 
   void sayWarnings(Map<String, AgentCall.Copied> replies) {
@@ -228,7 +228,7 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
         .reporter()
         .say(
             "copied %s from %s to %s on %s"
-                .formatted(amount, from, to, Counts.of(hosts.size(), "host")));
+                .formatted(amount, from, to, CountFormat.of(hosts.size(), "host")));
   }
 
   /**
@@ -253,8 +253,8 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
    */
   public static Path directory(String option, Path given, String mountPoint) {
     Path path = given.toAbsolutePath().normalize();
-    Path real = Directories.resolved(path);
-    Path mount = Directories.mountPoint(Path.of(mountPoint), MountTable.now());
+    Path real = DefaultDirectories.resolved(path);
+    Path mount = DefaultDirectories.mountPoint(Path.of(mountPoint), MountTable.now());
     if (path.startsWith(mountPoint) || real.startsWith(mount) || mount.startsWith(real)) {
       throw new IllegalArgumentException(
           "%s %s overlaps the mount point %s: give a directory beside it"

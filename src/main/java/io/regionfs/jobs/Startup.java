@@ -1,9 +1,9 @@
 package io.regionfs.jobs;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.admin.Program;
+import io.regionfs.daemon.admin.CommandHints;
 import io.regionfs.daemon.doctor.Doctor;
 import io.regionfs.daemon.doctor.Finding;
 import io.regionfs.jobs.agent.AgentCall;
@@ -53,11 +53,11 @@ public final class Startup {
       return "%s is up on %s%s: %s, %s on %s"
           .formatted(
               plan.mountPoint(),
-              Counts.of(hosts.size(), "host"),
+              CountFormat.of(hosts.size(), "host"),
               started.size() == hosts.size()
                   ? ""
                   : started.isEmpty() ? " already" : " (new: " + Reporter.some(started) + ")",
-              Sizes.format(lentBytes),
+              SizeFormat.format(lentBytes),
               plan.network().rdma() ? "RDMA" : plan.network().encrypts() ? "encrypted TCP" : "TCP",
               networks);
     }
@@ -265,7 +265,8 @@ public final class Startup {
           "the cluster on %s has lost its metadata service, and with it its files: to remove the rest, run: %s --discard"
               .formatted(
                   hosts,
-                  Program.command(plan.arguments("down", survey.hostsOf(plan.id())).toArray())));
+                  CommandHints.command(
+                      plan.arguments("down", survey.hostsOf(plan.id())).toArray())));
     }
     if (options.links().encrypts() && !plan.network().encrypts()) {
       throw new CommandException(mountPoint + " is up without --encrypt: take it down first");
@@ -354,8 +355,9 @@ public final class Startup {
         Stream.concat(cluster.hosts().stream(), survey.hostsOf(plan.id()).stream())
             .distinct()
             .toList();
-    ReplicaMover mover =
-        new ReplicaMover(new ReplicaAgents(agents, members, survey.unreachable()), plan, Set.of());
+    MetaReplicaMover mover =
+        new MetaReplicaMover(
+            new MetaReplicaAgents(agents, members, survey.unreachable()), plan, Set.of());
     try {
       mover.run();
     } catch (CommandException e) {

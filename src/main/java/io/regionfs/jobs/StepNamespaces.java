@@ -3,7 +3,7 @@ package io.regionfs.jobs;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.doctor.Finding;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.jobs.agent.Slurm;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -34,7 +34,7 @@ public final class StepNamespaces {
     if (host.isEmpty()
         || (bySteps
             && Launcher.isInStep()
-            && mounts.isRegionFs(Directories.mountPoint(Path.of(mountPoint), mounts)))) {
+            && mounts.isRegionFs(DefaultDirectories.mountPoint(Path.of(mountPoint), mounts)))) {
       return; // this step is the proof
     }
     String script =

@@ -2,7 +2,7 @@ package io.regionfs.jobs;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.posix.TerminalText;
-import io.regionfs.daemon.Launch;
+import io.regionfs.daemon.LaunchSpec;
 import io.regionfs.daemon.admin.NodeStatus.Trouble;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -89,7 +89,7 @@ final class TroubleLines {
     StringBuilder line = new StringBuilder(PREFIX);
     line.append(hosts.isEmpty() ? "" : hosts + ": ").append(first.text());
     first.remedies().stream()
-        .filter(remedy -> remedy.command() == null && !remedy.text().endsWith(Launch.LOG_FILE))
+        .filter(remedy -> remedy.command() == null && !remedy.text().endsWith(LaunchSpec.LOG_FILE))
         .forEach(remedy -> line.append(BETWEEN_CLAUSES).append(remedy.text()));
     return TerminalText.escape(line);
   }

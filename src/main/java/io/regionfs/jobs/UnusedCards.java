@@ -1,6 +1,6 @@
 package io.regionfs.jobs;
 
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.jobs.agent.AgentCall;
 import io.regionfs.jobs.agent.HostAddress;
 import io.regionfs.jobs.agent.HostCards.Unusable;
@@ -73,6 +73,6 @@ final class UnusedCards {
   private static String names(Collection<Unusable> cards) {
     int megabits = cards.stream().mapToInt(Unusable::megabits).max().orElse(0);
     return Reporter.some(cards.stream().map(Unusable::device).distinct().toList())
-        + (megabits == 0 ? "" : " (" + Sizes.linkSpeed(megabits) + ")");
+        + (megabits == 0 ? "" : " (" + SizeFormat.linkSpeed(megabits) + ")");
   }
 }

@@ -1,7 +1,7 @@
 package io.regionfs.jobs;
 
-import io.regionfs.base.posix.ShellWords;
-import io.regionfs.daemon.Launch;
+import io.regionfs.base.posix.ShellQuoting;
+import io.regionfs.daemon.LaunchSpec;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.admin.Deployment;
 import io.regionfs.daemon.admin.Json;
@@ -105,14 +105,14 @@ public record UpDeployment(Path state, Deployment byHand, AtomicReference<Cluste
     List<String> named = Stream.concat(hosts.stream(), ownHost(plan).stream()).distinct().toList();
     return new Remedy(
         purpose + (plan.job().isEmpty() ? "" : " from within job " + plan.job()),
-        "regionfs " + ShellWords.command(plan.arguments("up", named).toArray()));
+        "regionfs " + ShellQuoting.command(plan.arguments("up", named).toArray()));
   }
 
   @Override
   public Remedy readLog(String name) {
     return planOf(state)
         .flatMap(plan -> plan.hostNamed(name).map(host -> WorkDirectory.ofMember(plan, host)))
-        .map(work -> Remedy.of("on " + name + ", see " + work.node().resolve(Launch.LOG_FILE)))
+        .map(work -> Remedy.of("on " + name + ", see " + work.node().resolve(LaunchSpec.LOG_FILE)))
         .orElseGet(() -> byHand.readLog(name));
   }
 

@@ -1,6 +1,6 @@
 package io.regionfs.kubernetes;
 
-import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.ShellQuoting;
 import io.regionfs.daemon.admin.Deployment;
 import io.regionfs.daemon.admin.Remedy;
 import java.io.IOException;
@@ -33,13 +33,16 @@ public record ChartDeployment(String namespace, String pod) implements Deploymen
 
   private String podsOn(String host, String format) {
     return kubectl(
-        "get pods -o " + format + " --field-selector " + ShellWords.quote("spec.nodeName=" + host));
+        "get pods -o "
+            + format
+            + " --field-selector "
+            + ShellQuoting.quote("spec.nodeName=" + host));
   }
 
   /** A pod has only one mount. */
   @Override
   public String command(String... words) {
-    return kubectl("exec " + pod + " -- regionfs " + ShellWords.command((Object[]) words));
+    return kubectl("exec " + pod + " -- regionfs " + ShellQuoting.command((Object[]) words));
   }
 
   @Override

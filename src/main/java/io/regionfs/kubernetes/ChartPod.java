@@ -1,7 +1,7 @@
 package io.regionfs.kubernetes;
 
 import io.regionfs.daemon.Supervisor;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.kubernetes.csi.HostMount;
 import io.regionfs.kubernetes.csi.InlineVolumes;
 import java.io.IOException;
@@ -49,7 +49,10 @@ public final class ChartPod implements Supervisor.Orchestrator {
   /** Starts what the driver's pod does beside answering calls. */
   public void tend(InlineVolumes inline) {
     DrainGuard guard =
-        new DrainGuard(api, mount, Directories.makePrivate(Directories.ofThisProcess().runtime()));
+        new DrainGuard(
+            api,
+            mount,
+            DefaultDirectories.makePrivate(DefaultDirectories.ofThisProcess().runtime()));
     ofGuard = guard::trouble;
     Chore.start(
         "drain",

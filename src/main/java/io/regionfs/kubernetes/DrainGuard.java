@@ -1,6 +1,6 @@
 package io.regionfs.kubernetes;
 
-import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.CountFormat;
 import io.regionfs.base.model.FileHealth;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.posix.TerminalText;
@@ -181,7 +181,7 @@ final class DrainGuard {
           host.summary(outcome)
               + (outcome.copiesLeft() == 0
                   ? ""
-                  : "; " + Counts.files(outcome.copiesLeft()) + " will have one copy fewer"));
+                  : "; " + CountFormat.files(outcome.copiesLeft()) + " will have one copy fewer"));
     } catch (CommandException e) {
       tell(node, "Warning", "RegionFSCannotDrain", e.getMessage() + ". It is tried again");
       throw e;
@@ -211,7 +211,7 @@ final class DrainGuard {
     if (!left.isEmpty()) {
       throw new CommandException(
           "%s cannot move, such as %s: %s"
-              .formatted(Counts.files(left.size()), left.get(0).path(), left.get(0).reason()));
+              .formatted(CountFormat.files(left.size()), left.get(0).path(), left.get(0).reason()));
     }
   }
 

@@ -1,7 +1,7 @@
 package io.regionfs.memory;
 
 import io.regionfs.base.posix.KernelPage;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
@@ -167,7 +167,7 @@ public final class ChangedBytes {
    */
   public void copy(int position, int length, long source, long target) {
     if (mask == null) {
-      Memory.copyWords(source, target, length);
+      RawMemory.copyWords(source, target, length);
       return;
     }
     int from = position - first;
@@ -195,19 +195,19 @@ public final class ChangedBytes {
     quads &= ~(words * 0xff);
     for (; words != 0; words &= words - 1) {
       int at = lowestBit(words);
-      Memory.putLong(target + at, Memory.getLong(source + at));
+      RawMemory.putLong(target + at, RawMemory.getLong(source + at));
     }
     for (; quads != 0; quads &= quads - 1) {
       int at = lowestBit(quads);
-      Memory.putInt(target + at, Memory.getInt(source + at));
+      RawMemory.putInt(target + at, RawMemory.getInt(source + at));
     }
     for (; pairs != 0; pairs &= pairs - 1) {
       int at = lowestBit(pairs);
-      Memory.putShort(target + at, Memory.getShort(source + at));
+      RawMemory.putShort(target + at, RawMemory.getShort(source + at));
     }
     for (; singles != 0; singles &= singles - 1) {
       int at = lowestBit(singles);
-      Memory.putByte(target + at, Memory.getByte(source + at));
+      RawMemory.putByte(target + at, RawMemory.getByte(source + at));
     }
   }
 

@@ -19,9 +19,9 @@ public abstract class DeferredTurn implements Region.Turn {
     this.start = start;
   }
 
-  /** As {@link Region#extend(Extension, TransferBuffer, int)}, in this turn. */
+  /** As {@link Region#extend(ExtendingWrite, TransferBuffer, int)}, in this turn. */
   protected abstract long extend(
-      Extension extension, @Nullable TransferBuffer source, int position);
+      ExtendingWrite extendingWrite, @Nullable TransferBuffer source, int position);
 
   @Override
   public Start start() {
@@ -43,9 +43,9 @@ public abstract class DeferredTurn implements Region.Turn {
     for (Fill fill : fills) {
       runs.add((int) (fill.offset - offset), (int) (fill.offset - offset) + fill.length);
     }
-    Extension extension = new Extension(offset, runs, end, id);
+    ExtendingWrite extendingWrite = new ExtendingWrite(offset, runs, end, id);
     return fills.isEmpty()
-        ? extend(extension, null, 0)
-        : extend(extension, fills.get(0).source, fills.get(0).position - runs.start(0));
+        ? extend(extendingWrite, null, 0)
+        : extend(extendingWrite, fills.get(0).source, fills.get(0).position - runs.start(0));
   }
 }

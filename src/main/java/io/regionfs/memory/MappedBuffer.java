@@ -7,7 +7,7 @@ import io.regionfs.base.posix.KernelPage;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.net.verbs.Access;
 import io.regionfs.net.verbs.Fabric;
-import io.regionfs.net.verbs.LockedMemory;
+import io.regionfs.net.verbs.MemlockBudget;
 import io.regionfs.net.verbs.RegisteredMemory;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -61,12 +61,12 @@ public final class MappedBuffer implements TransferBuffer {
   @SuppressWarnings("MustBeClosedChecker") // the caller closes it
   public static MappedBuffer forTransfers(Fabric fabric, int bytes) {
     long mapped = wholePages(bytes);
-    LockedMemory locked = fabric.lockedMemory();
+    MemlockBudget memlockBudget = fabric.lockedMemory();
     long first = map(mapped);
     try {
       return kept(fabric, first, mapped, bytes, () -> LibC.INSTANCE.munmap(first, mapped));
     } catch (FsException e) {
-      if (!locked.isLimited()) {
+      if (!memlockBudget.isLimited()) {
         throw e;
       }
     }
@@ -101,15 +101,15 @@ public final class MappedBuffer implements TransferBuffer {
 
   private static MappedBuffer kept(
       Fabric fabric, long address, long mapped, int bytes, Runnable unmap) {
-    LockedMemory locked = fabric.lockedMemory();
-    if (!locked.tryKeep(mapped)) {
+    MemlockBudget memlockBudget = fabric.lockedMemory();
+    if (!memlockBudget.tryKeep(mapped)) {
       unmap.run();
       throw new FsException(Errno.ENOMEM, "other buffers have the locked memory");
     }
     Runnable free =
         () -> {
           unmap.run();
-          locked.release(mapped);
+          memlockBudget.release(mapped);
         };
     return registered(fabric, address, mapped, bytes, free);
   }

@@ -9,34 +9,34 @@ import java.time.Instant;
 /** A file of a cache, as its origin has it. It shows no holes. */
 public final class OriginRegion extends ReadOnlyRegion {
   private final Attributes file;
-  private final Origins origins;
+  private final OriginReader originReader;
   private final boolean exact;
 
   /**
-   * @param exact whether it reads by {@link Origins#readExactly}
+   * @param exact whether it reads by {@link OriginReader#readExactly}
    */
-  public OriginRegion(Attributes file, Origins origins, boolean exact) {
+  public OriginRegion(Attributes file, OriginReader originReader, boolean exact) {
     super(file);
     this.file = file;
-    this.origins = origins;
+    this.originReader = originReader;
     this.exact = exact;
   }
 
   @Override
   public void prepare(boolean paged) {
-    origins.prepare(file.inode(), Duration.ZERO);
+    originReader.prepare(file.inode(), Duration.ZERO);
   }
 
   @Override
-  public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
-    int count = readable(offset, length, staging);
-    Origins.Range range = new Origins.Range(offset, count);
+  public void read(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
+    int count = readable(offset, length, bounceBuffer);
+    OriginReader.Range range = new OriginReader.Range(offset, count);
     if (exact) {
-      origins.readExactly(file.inode(), range, staging.address());
+      originReader.readExactly(file.inode(), range, bounceBuffer.address());
     } else {
-      origins.read(file.inode(), range, staging.address(), Duration.ZERO);
+      originReader.read(file.inode(), range, bounceBuffer.address(), Duration.ZERO);
     }
-    sink.accept(staging.address(), count);
+    sink.accept(bounceBuffer.address(), count);
   }
 
   @Override

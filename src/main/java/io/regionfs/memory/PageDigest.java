@@ -1,6 +1,6 @@
 package io.regionfs.memory;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.zip.CRC32;
@@ -34,7 +34,7 @@ public final class PageDigest {
    */
   public long of(long address, long available) {
     int length = (int) Math.max(0, Math.min(page.length, available));
-    Memory.get(address, page, 0, length);
+    RawMemory.get(address, page, 0, length);
     Arrays.fill(page, length, page.length, (byte) 0);
     high.reset();
     high.update(page);

@@ -1,7 +1,7 @@
 package io.regionfs.memory;
 
 /**
- * The bytes of an {@link Extension}: runs in ascending order, with gaps between them. For one
+ * The bytes of an {@link ExtendingWrite}: runs in ascending order, with gaps between them. For one
  * thread.
  */
 public final class PageRuns {

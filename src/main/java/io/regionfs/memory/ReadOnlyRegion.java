@@ -16,9 +16,10 @@ public abstract class ReadOnlyRegion implements Region {
   }
 
   /** How many bytes a read gets. */
-  protected final int readable(long offset, int length, TransferBuffer staging) {
+  protected final int readable(long offset, int length, TransferBuffer bounceBuffer) {
     OffsetChecks.checkOffset(offset);
-    return (int) Math.max(0, Math.min(Math.min(length, staging.capacity()), file.size() - offset));
+    return (int)
+        Math.max(0, Math.min(Math.min(length, bounceBuffer.capacity()), file.size() - offset));
   }
 
   @Override

@@ -2,7 +2,7 @@ package io.regionfs.memory;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 
 /** Takes the bytes of one read. */
 @FunctionalInterface
@@ -56,7 +56,7 @@ public interface ReadSink {
     @Override
     public void accept(long address, int length) {
       if (address != buffer.address()) {
-        Memory.copyWords(address, buffer.address(), length);
+        RawMemory.copyWords(address, buffer.address(), length);
       }
       count = length;
     }
@@ -73,7 +73,7 @@ public interface ReadSink {
         throw new FsException(Errno.EIO, "got " + length + " of " + expected + " bytes");
       }
       if (address != buffer.address()) {
-        Memory.copy(address, buffer.address(), length);
+        RawMemory.copy(address, buffer.address(), length);
       }
     };
   }

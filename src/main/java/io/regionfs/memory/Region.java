@@ -24,18 +24,18 @@ public interface Region extends AutoCloseable {
 
   /**
    * Called for each open of a file of a cache. Gets its first bytes, and so fails as {@link
-   * Origins} says while the program can still be given another version.
+   * OriginReader} says while the program can still be given another version.
    *
    * @param paged whether the kernel has the file's pages, so that no read is expected
    */
   default void prepare(boolean paged) {}
 
   /** Reads up to {@code length} bytes, fewer only at the end of the file; holes are zeros. */
-  void read(long offset, int length, TransferBuffer staging, ReadSink sink);
+  void read(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink);
 
   /** As {@link #read}, for bytes that the kernel keeps in its page cache. */
-  default void readPages(long offset, int length, TransferBuffer staging, ReadSink sink) {
-    read(offset, length, staging, sink);
+  default void readPages(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
+    read(offset, length, bounceBuffer, sink);
   }
 
   /**
@@ -85,7 +85,7 @@ public interface Region extends AutoCloseable {
    * The offset of an append whose answer has not arrived; negative if it was not made. EIO if that
    * cannot be known.
    */
-  default long findAppend(AppendQuery query) {
+  default long findAppend(AppendOutcomeQuery query) {
     throw new FsException(Errno.EIO, "it is not known whether an append was made");
   }
 
@@ -105,14 +105,15 @@ public interface Region extends AutoCloseable {
    * @param position where in the buffer the byte at the extension's offset is
    * @return its offset; that of the first time if its id is known
    */
-  default long extend(Extension extension, @Nullable TransferBuffer source, int position) {
-    PageRuns runs = extension.runs();
+  default long extend(
+      ExtendingWrite extendingWrite, @Nullable TransferBuffer source, int position) {
+    PageRuns runs = extendingWrite.runs();
     for (int run = 0; source != null && run < runs.size(); run++) {
       int start = runs.start(run);
-      write(extension.offset() + start, source, position + start, runs.end(run) - start);
+      write(extendingWrite.offset() + start, source, position + start, runs.end(run) - start);
     }
-    extend(extension.end());
-    return extension.offset();
+    extend(extendingWrite.end());
+    return extendingWrite.offset();
   }
 
   /** Writes pieces that extend a file of several parts. The caller has its {@link Turn}. */
@@ -154,7 +155,7 @@ public interface Region extends AutoCloseable {
 
     /**
      * Makes the size at least {@code end}, unless the bytes of {@link #fill} may be gone. The
-     * arguments and the result are those of an {@link Extension}. Others may have the turn
+     * arguments and the result are those of an {@link ExtendingWrite}. Others may have the turn
      * afterwards, also if this fails.
      */
     long commit(long offset, long end, long id);
@@ -205,11 +206,11 @@ public interface Region extends AutoCloseable {
   default void writesInPiecesOf(long bytes) {}
 
   /**
-   * The {@link Slot} size word that an operation of this object has seen last, without asking the
-   * home; {@link Slot#UNKNOWN} if there is none.
+   * The {@link SlotLayout} size word that an operation of this object has seen last, without asking
+   * the home; {@link SlotLayout#UNKNOWN} if there is none.
    */
   default long sizeWordSeen() {
-    return Slot.UNKNOWN;
+    return SlotLayout.UNKNOWN;
   }
 
   /** Whether other hosts have bytes of the whole file that this is, so that reads wait for them. */
@@ -286,8 +287,8 @@ public interface Region extends AutoCloseable {
    *
    * @param version of an earlier result, or empty
    */
-  default Changes changesSince(List<Long> version) {
-    return Changes.UNKNOWN;
+  default WrittenRanges changesSince(List<Long> version) {
+    return WrittenRanges.UNKNOWN;
   }
 
   /**

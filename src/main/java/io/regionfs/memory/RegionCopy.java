@@ -2,7 +2,7 @@ package io.regionfs.memory;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 
 /**
  * Copies bytes from one region to another, or within one region, through a buffer. The bytes are
@@ -121,7 +121,7 @@ public final class RegionCopy {
    */
   private void grow(long end) {
     if (target.stat().size() < end) {
-      Memory.putByte(buffer.address(), (byte) 0);
+      RawMemory.putByte(buffer.address(), (byte) 0);
       target.write(end - 1, buffer, 0, 1);
     }
   }

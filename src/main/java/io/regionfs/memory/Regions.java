@@ -315,7 +315,7 @@ public interface Regions extends AutoCloseable {
    * The old word if a host has made a change that an earlier process has sent it, also if the file
    * has moved since. ECONNRESET if that cannot be known.
    */
-  default OptionalLong findWordChange(InodeId inode, NodeId host, AppendQuery query) {
+  default OptionalLong findWordChange(InodeId inode, NodeId host, AppendOutcomeQuery query) {
     throw new FsException(Errno.ECONNRESET, "it is not known whether a word was changed");
   }
 }

@@ -9,7 +9,10 @@ public interface SealedCache {
   @MustBeClosed
   Region open(Attributes file);
 
-  /** For bytes that will be stored: fails with ESTALE instead of {@link Origins#readTolerantly}. */
+  /**
+   * For bytes that will be stored: fails with ESTALE instead of {@link
+   * OriginReader#readTolerantly}.
+   */
   @MustBeClosed
   Region openExactly(Attributes file);
 }

@@ -1,6 +1,6 @@
 package io.regionfs.memory;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 
 /**
  * An atomic change of an aligned word of 8 bytes. Mounts and the library share this definition.
@@ -42,8 +42,8 @@ public record WordChange(Kind kind, long value, long expected) {
   /** Changes a word of this process with the processor. Returns the old word. */
   public long applyAt(long address) {
     while (true) {
-      long old = Memory.getLongVolatile(address);
-      if (!writes(old) || Memory.compareAndSwapLong(address, old, resultOf(old))) {
+      long old = RawMemory.getLongVolatile(address);
+      if (!writes(old) || RawMemory.compareAndSwapLong(address, old, resultOf(old))) {
         return old;
       }
     }

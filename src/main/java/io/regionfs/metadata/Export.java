@@ -1,6 +1,6 @@
 package io.regionfs.metadata;
 
-import io.regionfs.base.model.Exporter;
+import io.regionfs.base.model.ExportingProcess;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
 
@@ -9,4 +9,4 @@ import io.regionfs.base.model.NodeId;
  *
  * @param ended whether the process, or its node, has ended
  */
-public record Export(InodeId inode, NodeId home, Exporter exporter, boolean ended) {}
+public record Export(InodeId inode, NodeId home, ExportingProcess exporter, boolean ended) {}

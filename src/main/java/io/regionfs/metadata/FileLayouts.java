@@ -19,10 +19,11 @@ public final class FileLayouts {
   public static Layout unversioned(
       int home, List<Integer> copies, long stripeBytes, List<Integer> stripeHosts, int replicas) {
     int wanted = Math.max(1, replicas);
-    ReplicaSet first = new ReplicaSet(new NodeId(home), Messages.nodes(copies), List.of(), wanted);
+    ReplicaSet first =
+        new ReplicaSet(new NodeId(home), ProtoConversions.nodes(copies), List.of(), wanted);
     return stripeHosts.isEmpty()
         ? new Layout(0, 0, List.of(first))
-        : Layout.striped(stripeBytes, Messages.nodes(stripeHosts))
+        : Layout.striped(stripeBytes, ProtoConversions.nodes(stripeHosts))
             .withWanted(wanted)
             .withPart(0, first);
   }
@@ -36,7 +37,7 @@ public final class FileLayouts {
   public static Layout layout(FileLayout message) {
     // The fields of old releases do not have the length of a stripe, which does not matter here.
     return message.hasLayout()
-        ? Messages.layout(message.getLayout())
+        ? ProtoConversions.layout(message.getLayout())
         : unversioned(
             message.getHome(),
             message.getCopiesList(),
@@ -52,14 +53,14 @@ public final class FileLayouts {
     FileLayout.Builder message =
         FileLayout.newBuilder()
             .setHome(layout.home().value())
-            .addAllCopies(Messages.numbers(layout.part(0).inSync()))
+            .addAllCopies(ProtoConversions.numbers(layout.part(0).inSync()))
             .setReplicas(layout.wanted() > 1 ? layout.wanted() : 0)
             .setUnreported(unreported);
     if (layout.hasSeveralParts()) {
-      message.addAllStripeHosts(Messages.numbers(layout.primaries()));
+      message.addAllStripeHosts(ProtoConversions.numbers(layout.primaries()));
     }
     if (!isKnownToOldNodes(layout)) {
-      message.setLayout(Messages.layout(layout));
+      message.setLayout(ProtoConversions.layout(layout));
     }
     return message.build();
   }

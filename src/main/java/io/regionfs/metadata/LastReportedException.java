@@ -22,11 +22,11 @@ public final class LastReportedException extends AbsentHolderException {
   }
 
   public Attributes attributes() {
-    return Messages.attributes(reported.getAttributes());
+    return ProtoConversions.attributes(reported.getAttributes());
   }
 
   public Metadata.DirectoryPage page() {
-    return Messages.page(reported.getPage());
+    return ProtoConversions.page(reported.getPage());
   }
 
   /** The target of a link, or an extended attribute. ENODATA if there was no such attribute. */

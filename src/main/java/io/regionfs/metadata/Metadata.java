@@ -2,7 +2,7 @@ package io.regionfs.metadata;
 
 import io.regionfs.base.model.AttributeChange;
 import io.regionfs.base.model.Attributes;
-import io.regionfs.base.model.Exporter;
+import io.regionfs.base.model.ExportingProcess;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Layout;
@@ -137,7 +137,7 @@ public interface Metadata extends AutoCloseable {
    * What this node holds of a file. Asks for the lease if it has none. Null if the file is gone or
    * delegated to this node, or if the node can have no leases now.
    */
-  @Nullable Holding holding(InodeId file);
+  @Nullable FileLease holding(InodeId file);
 
   /** Sets the closes that travel in this node's changes of names. */
   void carry(WaitingCloses closes);
@@ -412,7 +412,7 @@ public interface Metadata extends AutoCloseable {
    *
    * @param exporter null: the file lives until it is unlinked
    */
-  void setExporter(InodeId inode, @Nullable Exporter exporter);
+  void setExporter(InodeId inode, @Nullable ExportingProcess exporter);
 
   /**
    * Ends a file whose process has ended. Removes all names of the file. Nodes that have it open get

@@ -2,7 +2,7 @@ package io.regionfs.metadata;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.base.model.Caller;
-import io.regionfs.base.model.Exporter;
+import io.regionfs.base.model.ExportingProcess;
 import io.regionfs.base.model.FileType;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Layout;
@@ -16,16 +16,18 @@ import org.jspecify.annotations.Nullable;
 public final class NewInode {
   private final Create.Builder create = Create.newBuilder();
   private boolean open;
-  private @Nullable Exporter exporter;
+  private @Nullable ExportingProcess exporter;
 
   /**
    * @param name null: the file has no name; it is open from the start and ends with its last close
    * @param owner gives the inode its user and group, and clears bits of its mode by the umask
    */
   public NewInode(InodeId parent, @Nullable Name name, FileType type, int mode, Caller owner) {
-    create.setParent(parent.value()).setType(Messages.type(type)).setMode(mode);
+    create.setParent(parent.value()).setType(ProtoConversions.type(type)).setMode(mode);
     create.setUid(owner.uid()).setGid(owner.gid()).setUmask(owner.umask());
-    create.setUnnamed(name == null).setName(name == null ? ByteString.EMPTY : Messages.bytes(name));
+    create
+        .setUnnamed(name == null)
+        .setName(name == null ? ByteString.EMPTY : ProtoConversions.bytes(name));
   }
 
   /** Of a symlink. */
@@ -56,7 +58,7 @@ public final class NewInode {
         .setParentHome(ByteString.copyFromUtf8(homeAttribute))
         .setParentStripe(ByteString.copyFromUtf8(stripeAttribute));
     if (chosen.hasSeveralParts() || chosen.part(0).hasBackups()) {
-      create.setLayout(Messages.layout(chosen));
+      create.setLayout(ProtoConversions.layout(chosen));
     }
     return home(chosen.home());
   }
@@ -81,7 +83,7 @@ public final class NewInode {
   }
 
   /** The process of the home that the file ends with; null: it lives until it is unlinked. */
-  public NewInode endingWith(@Nullable Exporter process) {
+  public NewInode endingWith(@Nullable ExportingProcess process) {
     exporter = process;
     return this;
   }
@@ -102,7 +104,7 @@ public final class NewInode {
     return create.getOpenForWrite();
   }
 
-  public @Nullable Exporter exporter() {
+  public @Nullable ExportingProcess exporter() {
     return exporter;
   }
 
@@ -111,7 +113,7 @@ public final class NewInode {
    */
   public Operation.Builder operation(NodeId opener) {
     if (exporter != null) {
-      create.setExporter(Messages.exporter(exporter));
+      create.setExporter(ProtoConversions.exporter(exporter));
     }
     return Operation.newBuilder().setCreate(create.setOpenBy(opener.value()));
   }

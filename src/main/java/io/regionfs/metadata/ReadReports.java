@@ -21,9 +21,9 @@ public final class ReadReports {
           Close.newBuilder()
               .setInode(read.inode().value())
               .setWrite(true)
-              .setAtime(Messages.time(read.time()));
+              .setAtime(ProtoConversions.time(read.time()));
       if (read.atimeBefore() != null) {
-        close.setAtimeBefore(Messages.time(read.atimeBefore()));
+        close.setAtimeBefore(ProtoConversions.time(read.atimeBefore()));
       }
       report.addCloses(close);
     }

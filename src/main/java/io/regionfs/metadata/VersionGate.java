@@ -28,8 +28,8 @@ public final class VersionGate {
           new Row(11, COPY_UP, Until.REFUSED, "a change of an origin's file in a cache"),
           new Row(11, "ChangeCache.hides", Until.REFUSED, "a batch of removals in a cache"));
 
-  /** The last {@link Revision} that the previous release knows. */
-  private static final int PREVIOUS_REVISION = Revision.FENCES_LAPSED_WRITES;
+  /** The last {@link CommandRevision} that the previous release knows. */
+  private static final int PREVIOUS_REVISION = CommandRevision.FENCES_LAPSED_WRITES;
 
   private static final VersionGate GATE = new VersionGate(TABLE);
 
@@ -77,9 +77,9 @@ public final class VersionGate {
     GATE.check(name, version);
   }
 
-  /** The latest {@link Revision} by which a cluster of this version may apply commands. */
+  /** The latest {@link CommandRevision} by which a cluster of this version may apply commands. */
   public static int revision(int version) {
-    return version >= ClusterVersion.LATEST ? Revision.LATEST : PREVIOUS_REVISION;
+    return version >= ClusterVersion.LATEST ? CommandRevision.LATEST : PREVIOUS_REVISION;
   }
 
   void check(String name, int version) {

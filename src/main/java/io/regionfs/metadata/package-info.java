@@ -3,7 +3,7 @@
  * commands. {@code client} implements the interface.
  *
  * <p>Invariant: nodes, the leader and the state machine take what a command is about from the same
- * {@link io.regionfs.metadata.Description}.
+ * {@link io.regionfs.metadata.CommandDescription}.
  */
 @NullMarked
 package io.regionfs.metadata;

@@ -3,7 +3,7 @@ package io.regionfs.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.ShellQuoting;
 import io.regionfs.net.s3.S3Server;
 import io.regionfs.testing.cluster.FabricUnderTest;
 import io.regionfs.testing.cluster.Shell;
@@ -92,9 +92,9 @@ class HelpExamplesIT {
             String.join(
                 "\n",
                 "exec 2>&1; set -e -o pipefail",
-                ShellWords.command("source", SESSION.resolveSibling("help-examples.sh")),
+                ShellQuoting.command("source", SESSION.resolveSibling("help-examples.sh")),
                 S3Server.shellFunctions(),
-                ShellWords.command(how, onSmallHosts(step.group("command")))));
+                ShellQuoting.command(how, onSmallHosts(step.group("command")))));
     assertThat(result.exit()).as("%s%n%s", line, result.out()).isZero();
     return result.out();
   }

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.regionfs.base.model.Caller;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Name;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.memory.TransferBuffer;
@@ -85,7 +85,7 @@ class ClusterClientIT {
           buffer,
           (address, count) -> {
             byte[] bytes = new byte[count];
-            Memory.get(address, bytes, 0, count);
+            RawMemory.get(address, bytes, 0, count);
             text.append(new String(bytes, StandardCharsets.UTF_8));
           });
     }

@@ -17,7 +17,7 @@ import io.regionfs.metadata.client.MetadataClientOptions;
 import io.regionfs.metadata.server.LocalLog;
 import io.regionfs.metadata.server.MetadataOptions;
 import io.regionfs.metadata.server.MetadataService;
-import io.regionfs.metadata.state.Replica;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.net.auth.ClusterSecret;
 import io.regionfs.net.rpc.RpcResponder;
 import io.regionfs.net.rpc.RpcServer;
@@ -58,7 +58,7 @@ class CutOffProgramTest implements Membership.Listener {
   private static final InetSocketAddress ANY_PORT = new InetSocketAddress(LOOPBACK, 0);
   private static final long BUDGET = 16 << 20;
 
-  private final Lifetimes lifetimes = new Lifetimes();
+  private final ResourceCloser closer = new ResourceCloser();
   private final Path directory = Files.createTempDirectory(Path.of("/dev/shm"), "regionfs-test-");
   private final MetadataService service;
   private final RpcTransport transport;
@@ -69,18 +69,19 @@ class CutOffProgramTest implements Membership.Listener {
   CutOffProgramTest() throws IOException {
     FabricSelection device =
         FabricSelection.choose(FabricRequest.soft(), LOOPBACK, SoftDeviceOptions.defaults());
-    transport = lifetimes.add("calls", RpcTransports.over(device, ClusterSecret.in(null)));
-    Replica replica = new Replica();
+    transport = closer.add("calls", RpcTransports.over(device, ClusterSecret.in(null)));
+    MetaReplicaState replicaState = new MetaReplicaState();
     MetadataOptions options = new MetadataOptions("test", "here", Duration.ofSeconds(3));
     service =
-        lifetimes.add("service", LocalLog.service(SystemEnvironment.ofProcess(), options, replica));
-    lendMemory(lifetimes.add("fabric", device.open()));
+        closer.add(
+            "service", LocalLog.service(SystemEnvironment.ofProcess(), options, replicaState));
+    lendMemory(closer.add("fabric", device.open()));
   }
 
   private void lendMemory(Fabric fabric) throws IOException {
-    FabricListener listener = lifetimes.add("listener", fabric.listen(ANY_PORT));
+    FabricListener listener = closer.add("listener", fabric.listen(ANY_PORT));
     LentMemory memory =
-        lifetimes.add(
+        closer.add(
             "memory",
             LentMemory.open(
                 SystemEnvironment.ofProcess(),
@@ -90,21 +91,21 @@ class CutOffProgramTest implements Membership.Listener {
                 bytes -> {
                   throw new UnsupportedOperationException("this host has no programs");
                 }));
-    HomeHandler handler = lifetimes.add("handler", new HomeHandler(memory, memory, null, null));
+    HomeHandler handler = closer.add("handler", new HomeHandler(memory, memory, null, null));
     RpcDispatcher dispatcher = new RpcDispatcher(false, false);
     dispatcher.connectHome(handler);
-    RpcServer home = lifetimes.add("home", transport.serve(ANY_PORT, dispatcher));
-    RpcServer server = lifetimes.add("server", transport.serve(ANY_PORT, service));
+    RpcServer home = closer.add("home", transport.serve(ANY_PORT, dispatcher));
+    RpcServer server = closer.add("server", transport.serve(ANY_PORT, service));
     MetadataClient metadata =
-        lifetimes.add(
+        closer.add(
             "metadata",
             new MetadataClient(
                 SystemEnvironment.ofProcess(),
-                List.of(lifetimes.add("client", transport.client(server.address()))),
+                List.of(closer.add("client", transport.client(server.address()))),
                 MetadataClientOptions.PATIENT));
     Membership.Identity host =
         new Membership.Identity("home", 1, home.address(), listener.address(), false, false);
-    Membership membership = lifetimes.add("membership", Membership.join(metadata, host, null));
+    Membership membership = closer.add("membership", Membership.join(metadata, host, null));
     dispatcher.joinedAs(membership.member(), listener);
     membership.start(() -> new Membership.Load(BUDGET, 0, 0, "soft"), this);
   }
@@ -120,11 +121,11 @@ class CutOffProgramTest implements Membership.Listener {
   /** Each program has an address of the service for itself. */
   private FileSystem join(boolean cuttable) throws IOException {
     RpcServer server =
-        lifetimes.add(
+        closer.add(
             "server",
             transport.serve(ANY_PORT, (request, responder) -> pass(request, responder, cuttable)));
     URI uri = URI.create("regionfs://127.0.0.1:" + server.address().getPort());
-    return lifetimes.add("program", FileSystems.newFileSystem(uri, Map.of("noSecret", true)));
+    return closer.add("program", FileSystems.newFileSystem(uri, Map.of("noSecret", true)));
   }
 
   private void pass(Request request, RpcResponder responder, boolean cuttable) {
@@ -136,7 +137,7 @@ class CutOffProgramTest implements Membership.Listener {
   @AfterEach
   void close() throws IOException {
     cut = false;
-    lifetimes.close();
+    closer.close();
     assertThat(MemoryDirectory.delete(directory)).isTrue();
   }
 

@@ -8,7 +8,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.posix.memory.ShortenedMapping;
 import io.regionfs.net.verbs.Access;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.Fabric;
 import io.regionfs.net.verbs.soft.SeatedDevice;
 import io.regionfs.proto.Attach;
@@ -37,7 +37,7 @@ class LentBufferTest {
   void aReadOnlyHostGetsNoKeyThatWrites() throws IOException {
     HomeCall attach =
         HomeCall.newBuilder().setInode(2).setAttach(Attach.getDefaultInstance()).build();
-    try (SeatedDevice device = new SeatedDevice(Atomics.GLOBAL);
+    try (SeatedDevice device = new SeatedDevice(AtomicCapability.GLOBAL);
         Fabric fabric = device.open()) {
       try (LentBuffer lent = new LentBuffer(ByteBuffer.allocateDirect(64), fabric)) {
         Exposure writable =
@@ -62,7 +62,7 @@ class LentBufferTest {
         Store.newBuilder().setOffset(missing).setData(ByteString.copyFromUtf8("x")).build();
     ChangeWord add = ChangeWord.newBuilder().setOffset(missing).setAdd(true).build();
     try (ShortenedMapping mapping = new ShortenedMapping();
-        SeatedDevice device = new SeatedDevice(Atomics.GLOBAL);
+        SeatedDevice device = new SeatedDevice(AtomicCapability.GLOBAL);
         Fabric fabric = device.open();
         LentBuffer lent = new LentBuffer(mapping.buffer(), fabric)) {
       refuses(lent, HomeCall.newBuilder().setStore(store).build(), Access.REMOTE_WRITE, Errno.EIO);

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.memory.TransferBuffer;
 import io.regionfs.net.s3.BucketException.Kind;
@@ -65,7 +65,7 @@ class BucketTrafficTest {
         TransferBuffer buffer = host.files().newBuffer(found.length)) {
       for (long at = from; at < from + length; at += found.length) {
         file.read(
-            at, found.length, buffer, (address, count) -> Memory.get(address, found, 0, count));
+            at, found.length, buffer, (address, count) -> RawMemory.get(address, found, 0, count));
         assertThat(ByteBuffer.wrap(found).mismatch(SimulatedBucket.bytesOf(key, at, found.length)))
             .as("the first wrong byte of %s after %d", key, at)
             .isNegative();

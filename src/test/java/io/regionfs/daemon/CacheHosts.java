@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.memory.TransferBuffer;
 import io.regionfs.simulation.NodeHost;
@@ -74,7 +74,8 @@ abstract class CacheHosts {
   static byte[] read(NodeHost host, OpenFile file, long offset, int length) {
     byte[] found = new byte[length];
     try (TransferBuffer buffer = host.files().newBuffer(length)) {
-      file.read(offset, length, buffer, (address, count) -> Memory.get(address, found, 0, count));
+      file.read(
+          offset, length, buffer, (address, count) -> RawMemory.get(address, found, 0, count));
     }
     return found;
   }

@@ -6,7 +6,7 @@ import static io.regionfs.daemon.ModelFiles.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.caching.copies.CacheStatus;
 import io.regionfs.caching.copies.CachedCopy;
 import io.regionfs.fs.OpenFile;
@@ -122,7 +122,7 @@ class CacheTrafficTest {
   private void read(NodeHost host, OpenFile file, Shard shard, int at, int length) {
     byte[] found = new byte[length];
     try (TransferBuffer buffer = host.files().newBuffer(length)) {
-      file.read(at, length, buffer, (address, count) -> Memory.get(address, found, 0, count));
+      file.read(at, length, buffer, (address, count) -> RawMemory.get(address, found, 0, count));
     }
     assertThat(Arrays.mismatch(found, 0, length, shard.bytes, at, at + length))
         .as("the first wrong byte of %d at %d", length, at)

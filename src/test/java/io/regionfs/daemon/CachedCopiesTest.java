@@ -15,7 +15,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.ReplicaSet;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.memory.SpareMemory;
 import io.regionfs.caching.copies.CacheStatus;
 import io.regionfs.caching.copies.CachedCopies;
@@ -181,7 +181,7 @@ class CachedCopiesTest {
     assertThat(replica.claim(1, 2)).isEqualTo(2);
     replica.fill(
         1,
-        piece -> Memory.putByte(piece.address() + 5, (byte) 7),
+        piece -> RawMemory.putByte(piece.address() + 5, (byte) 7),
         use -> fail("it has asked for a buffer"));
     replica.giveBack(1).complete(null);
 
@@ -193,7 +193,7 @@ class CachedCopiesTest {
       }
     }
     assertThat(addresses.get(1) - addresses.get(0)).as("in one mapping").isEqualTo(MIB);
-    assertThat(Memory.getByte(addresses.get(0) + 5)).isEqualTo((byte) 7);
+    assertThat(RawMemory.getByte(addresses.get(0) + 5)).isEqualTo((byte) 7);
   }
 
   @Test

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.fs.OpenDirectory;
-import io.regionfs.net.rpc.Refusal;
+import io.regionfs.net.rpc.ErrorReplies;
 import io.regionfs.net.s3.BucketException;
 import io.regionfs.proto.FileBytesList;
 import io.regionfs.proto.HomeCall;
@@ -143,7 +143,7 @@ class FirstLoadsTest extends CacheHosts {
     cluster.network.intercept((call, responder, next) -> {
       HomeCall home = call.request().getHome();
       if (home.getCache().hasCensus()) {
-        responder.reply(Refusal.of(Errno.EOPNOTSUPP, "an unknown call to the cache"));
+        responder.reply(ErrorReplies.of(Errno.EOPNOTSUPP, "an unknown call to the cache"));
       } else if (home.hasReadFiles()
           && host(0).cached().findWhole(new InodeId(home.getReadFiles().getInodes(0))) == null) {
         responder.reply(

@@ -7,7 +7,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.daemon.admin.CacheMessages;
-import io.regionfs.daemon.admin.ReplicaMessages.Outcome;
+import io.regionfs.daemon.admin.CachedCopyMessages.Outcome;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.net.s3.BucketException;
 import io.regionfs.simulation.NodeHost;

@@ -8,7 +8,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Name;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.TransferBuffer;
@@ -74,7 +74,7 @@ final class ModelFile {
 
   void write(NodeHost host, int offset, byte[] bytes, boolean append) {
     try (TransferBuffer buffer = host.files().newBuffer(bytes.length)) {
-      Memory.put(buffer.address(), bytes, 0, bytes.length);
+      RawMemory.put(buffer.address(), bytes, 0, bytes.length);
       use(host, O_RDWR, file -> file.write(offset, buffer, 0, bytes.length, append));
     }
   }
@@ -85,7 +85,7 @@ final class ModelFile {
 
   byte[] read(NodeHost host, int offset, int length) {
     ByteArrayOutputStream found = new ByteArrayOutputStream();
-    ReadSink sink = (address, count) -> found.writeBytes(Memory.bytes(address, count));
+    ReadSink sink = (address, count) -> found.writeBytes(RawMemory.bytes(address, count));
     try (TransferBuffer buffer = host.files().newBuffer(Math.min(length, REQUEST_BYTES))) {
       use(
           host,

@@ -7,10 +7,10 @@ import io.regionfs.base.model.Layout;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.client.Transports;
+import io.regionfs.daemon.admin.CachedCopyMessages;
 import io.regionfs.daemon.admin.FileMessages;
 import io.regionfs.daemon.admin.MoveMessages;
 import io.regionfs.daemon.admin.QuotaMessages;
-import io.regionfs.daemon.admin.ReplicaMessages;
 import io.regionfs.memory.remote.RemoteRegions;
 import io.regionfs.metadata.client.MetadataClient;
 import io.regionfs.net.rpc.RpcTransport;
@@ -30,7 +30,7 @@ public final class Operator {
   private final RpcTransport calls;
   private final MetadataClient metadata;
   private final MoveControl moves;
-  private final ReplicaControl replicas;
+  private final CachedCopyControl cachedCopyControl;
 
   @SuppressWarnings("MustBeClosedChecker") // the lifetimes close it
   public Operator(Transports transports, List<InetSocketAddress> service) {
@@ -40,9 +40,9 @@ public final class Operator {
 
     RemoteRegions peers =
         new RemoteRegions(
-            environment, metadata, transports.fabric(), calls, ReplicaControl.PATIENCE);
+            environment, metadata, transports.fabric(), calls, CachedCopyControl.PATIENCE);
     moves = new MoveControl(environment, metadata, calls, peers.newSurvey(), () -> false);
-    replicas = new ReplicaControl(metadata, transports.lifetimes().add("peers", peers));
+    cachedCopyControl = new CachedCopyControl(metadata, transports.lifetimes().add("peers", peers));
   }
 
   /** A client that is no node, and has no cache. */
@@ -105,17 +105,17 @@ public final class Operator {
   /** As {@code regionfs prefetch}. Returns why files have failed, or an empty text. */
   String prefetch(NodeHost host, ModelFile... files) {
     return prefetch(host, Stream.of(files).map(file -> file.inode).toList(), 0).stream()
-        .map(ReplicaMessages.Outcome::error)
+        .map(CachedCopyMessages.Outcome::error)
         .collect(Collectors.joining());
   }
 
   /** The same for the last files of a command that has so many bytes left. */
-  List<ReplicaMessages.Outcome> prefetch(NodeHost host, List<InodeId> files, long bytesLeft) {
-    ReplicaMessages.Request request = request(host, files, bytesLeft);
+  List<CachedCopyMessages.Outcome> prefetch(NodeHost host, List<InodeId> files, long bytesLeft) {
+    CachedCopyMessages.Request request = request(host, files, bytesLeft);
     while (true) {
-      ReplicaMessages.Report report = replicas.prefetch(request).hosts().get(0);
+      CachedCopyMessages.Report report = cachedCopyControl.prefetch(request).hosts().get(0);
       assertThat(report.error()).isEmpty();
-      if (report.files().stream().allMatch(ReplicaMessages.Outcome::finished)) {
+      if (report.files().stream().allMatch(CachedCopyMessages.Outcome::finished)) {
         return report.files();
       }
     }
@@ -123,17 +123,17 @@ public final class Operator {
 
   /** As {@code regionfs evict}. Returns why the replica stays, or an empty text. */
   String evict(NodeHost host, ModelFile file) {
-    ReplicaMessages.Report report =
-        replicas.evict(request(host, List.of(file.inode), 0)).hosts().get(0);
+    CachedCopyMessages.Report report =
+        cachedCopyControl.evict(request(host, List.of(file.inode), 0)).hosts().get(0);
     assertThat(report.error()).isEmpty();
     return report.files().get(0).error();
   }
 
-  private ReplicaMessages.Request request(NodeHost host, List<InodeId> files, long bytesLeft) {
+  private CachedCopyMessages.Request request(NodeHost host, List<InodeId> files, long bytesLeft) {
     List<Long> inodes = files.stream().map(InodeId::value).toList();
-    return new ReplicaMessages.Request(
+    return new CachedCopyMessages.Request(
         environment.random().nextLong(),
-        List.of(new ReplicaMessages.Files(host.id().value(), inodes, bytesLeft, List.of())));
+        List.of(new CachedCopyMessages.Files(host.id().value(), inodes, bytesLeft, List.of())));
   }
 
   Layout layout(ModelFile file) {

@@ -14,8 +14,8 @@ import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Name;
 import io.regionfs.caching.OriginFiles;
 import io.regionfs.daemon.admin.CacheMessages;
+import io.regionfs.daemon.admin.CachedCopyMessages;
 import io.regionfs.daemon.admin.QuotaMessages;
-import io.regionfs.daemon.admin.ReplicaMessages;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.net.s3.BucketException;
 import io.regionfs.simulation.NodeHost;
@@ -87,7 +87,7 @@ class OriginCacheTest {
     List<byte[]> files = write(70, 10_000);
     TestCache cache = add();
     List<InodeId> inodes = inodes(cache, files.size());
-    var whole = new ReplicaMessages.Outcome(true, 10_000, "");
+    var whole = new CachedCopyMessages.Outcome(true, 10_000, "");
 
     assertThat(operator.prefetch(second, inodes, MIB)).containsOnly(whole);
 
@@ -133,11 +133,11 @@ class OriginCacheTest {
     TestCache cache = add();
 
     for (int run = 0; run < 2; run++) {
-      List<ReplicaMessages.Outcome> outcomes =
+      List<CachedCopyMessages.Outcome> outcomes =
           operator.prefetch(second, inodes(cache, files), 12 * MIB);
 
       assertThat(outcomes).allMatch(outcome -> outcome.error().isEmpty());
-      assertThat(outcomes.stream().mapToLong(ReplicaMessages.Outcome::bytes).sum())
+      assertThat(outcomes.stream().mapToLong(CachedCopyMessages.Outcome::bytes).sum())
           .isEqualTo(second.cached().status().bytes());
       assertThat(cache.listed(first).loadedBytes()).isEqualTo(12 * MIB);
       assertThat(operator.prefetch(second, List.of(), 1))

@@ -9,7 +9,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.caching.copies.CachedCopy;
-import io.regionfs.daemon.admin.ReplicaMessages;
+import io.regionfs.daemon.admin.CachedCopyMessages;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
@@ -90,7 +90,7 @@ class OriginLoadsTest extends CacheHosts {
     TestCache cache = start(hosts, 16 * MIB);
 
     assertThat(cluster.operator().prefetch(host(0), List.of(cache.inode(host(0), "f0")), size))
-        .containsOnly(new ReplicaMessages.Outcome(true, size + 5, ""));
+        .containsOnly(new CachedCopyMessages.Outcome(true, size + 5, ""));
 
     for (NodeHost host : cluster.running()) {
       try (OpenFile file = cache.open(host, "f0")) {
@@ -141,7 +141,7 @@ class OriginLoadsTest extends CacheHosts {
     TestCache cache = start(hosts, 4 * MIB);
     if (prefetched) {
       assertThat(cluster.operator().prefetch(host(0), List.of(cache.inode(host(0), "f0")), 0))
-          .containsOnly(new ReplicaMessages.Outcome(true, bytes.length, ""));
+          .containsOnly(new CachedCopyMessages.Outcome(true, bytes.length, ""));
     }
 
     for (NodeHost host : cluster.running()) {
@@ -162,7 +162,7 @@ class OriginLoadsTest extends CacheHosts {
     TestCache cache = start(1, 12 * MIB);
 
     assertThat(cluster.operator().prefetch(host(0), List.of(cache.inode(host(0), "f0")), 0))
-        .containsOnly(new ReplicaMessages.Outcome(true, 1L << 40, ""));
+        .containsOnly(new CachedCopyMessages.Outcome(true, 1L << 40, ""));
 
     try (OpenFile file = cache.open(host(0), "f0")) {
       IntStream.range(0, 16).forEach(mib -> check(host(0), file, bytes, mib * MIB, MIB));
@@ -178,7 +178,7 @@ class OriginLoadsTest extends CacheHosts {
     TestCache cache = start(hosts, 14 * MIB);
 
     assertThat(cluster.operator().prefetch(host(0), List.of(cache.inode(host(0), "f0")), 0))
-        .containsOnly(new ReplicaMessages.Outcome(true, size, ""));
+        .containsOnly(new CachedCopyMessages.Outcome(true, size, ""));
     assertThat(host(0).cached().status().bytes()).isEqualTo(2500L * PAGE);
   }
 

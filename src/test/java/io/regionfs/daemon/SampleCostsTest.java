@@ -112,15 +112,15 @@ class SampleCostsTest {
     sealed.get(0).check(reader);
     List<Network.Call> calls = cluster.network.record(SampleCostsTest::readsFiles);
     long transfers = cluster.network.transfers();
-    try (TransferBuffer staging = reader.files().newBuffer(128 << 10)) {
+    try (TransferBuffer bounceBuffer = reader.files().newBuffer(128 << 10)) {
       for (ModelFile file : sealed.subList(1, 10)) {
         try (OpenFile open = reader.files().open(file.inode, 0, ModelFile.CALLER)) {
           open.readPages(
               0,
               128 << 10,
-              staging,
+              bounceBuffer,
               (address, count) ->
-                  assertThat(address).as("no copy").isNotEqualTo(staging.address()));
+                  assertThat(address).as("no copy").isNotEqualTo(bounceBuffer.address()));
         }
       }
     }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.cli.meta.MetaCommand;
 import io.regionfs.daemon.options.SecretChoice;
-import io.regionfs.daemon.state.ReplicaIdentity;
+import io.regionfs.daemon.state.MetaReplicaIdentity;
 import io.regionfs.daemon.state.SecretNote;
 import io.regionfs.net.auth.DefaultSecret;
 import java.nio.file.Path;
@@ -38,7 +38,7 @@ class SecretDecisionTest {
     words.addAll(List.of(more));
     DefaultSecret defaults = DefaultSecret.of(Map.of("REGIONFS_CONFIG_DIR", config.toString()));
     return new SecretDecision(defaults, Duration.ZERO)
-        .ofReplica(MetaCommand.parse(words), new ReplicaIdentity(1, "", 1, cluster, List.of()));
+        .ofReplica(MetaCommand.parse(words), new MetaReplicaIdentity(1, "", 1, cluster, List.of()));
   }
 
   @Test

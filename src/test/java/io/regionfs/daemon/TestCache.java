@@ -8,7 +8,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Name;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.daemon.admin.CacheMessages;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.memory.TransferBuffer;
@@ -177,7 +177,7 @@ final class TestCache {
 
   static void write(NodeHost host, OpenFile file, long offset, byte value) {
     try (TransferBuffer buffer = host.files().newBuffer(1)) {
-      Memory.putByte(buffer.address(), value);
+      RawMemory.putByte(buffer.address(), value);
       file.write(offset, buffer, 0, 1, false);
     }
   }
@@ -192,7 +192,7 @@ final class TestCache {
             buffer,
             (address, count) -> {
               byte[] piece = new byte[count];
-              Memory.get(address, piece, 0, count);
+              RawMemory.get(address, piece, 0, count);
               found.writeBytes(piece);
             });
       }

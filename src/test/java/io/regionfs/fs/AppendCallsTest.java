@@ -3,7 +3,7 @@ package io.regionfs.fs;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.model.InodeId;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.simulation.Network;
 import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;
@@ -14,7 +14,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 class AppendCallsTest {
   @ParameterizedTest
   @EnumSource
-  void anAppendToAnotherHostsFileIsOneCall(Atomics atomics) throws IOException {
+  void anAppendToAnotherHostsFileIsOneCall(AtomicCapability atomics) throws IOException {
     try (SimulatedCluster cluster = new SimulatedCluster(SimulatedCluster.SEED)) {
       cluster.useAtomics(atomics);
       Files home = new Files(cluster.add(64 << 20, "dirsync").files());

@@ -7,7 +7,7 @@ import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.RegionStat;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.AnonymousBuffer;
 import io.regionfs.memory.AttemptGuard;
 import io.regionfs.memory.ChangedBytes;
@@ -145,7 +145,7 @@ public final class FakeRegions implements Regions {
       if (end > data.length) {
         data = Arrays.copyOf(data, end);
       }
-      Memory.get(address, data, (int) offset, length);
+      RawMemory.get(address, data, (int) offset, length);
       touch();
     }
 
@@ -153,7 +153,7 @@ public final class FakeRegions implements Regions {
       for (int at = changed.first();
           at < Math.min(changed.last(), data.length - offset);
           at = changed.nextChanged(at + 1)) {
-        data[(int) offset + at] = Memory.getByte(address + at);
+        data[(int) offset + at] = RawMemory.getByte(address + at);
       }
       touch();
     }
@@ -207,10 +207,10 @@ public final class FakeRegions implements Regions {
     }
 
     @Override
-    public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
+    public void read(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
       byte[] read = bytes().read(offset, length);
-      Memory.put(staging.address(), read, 0, read.length);
-      sink.accept(staging.address(), read.length);
+      RawMemory.put(bounceBuffer.address(), read, 0, read.length);
+      sink.accept(bounceBuffer.address(), read.length);
     }
 
     @Override

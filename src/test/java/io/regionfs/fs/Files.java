@@ -8,7 +8,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Name;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.TransferBuffer;
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
@@ -76,7 +76,7 @@ public final class Files {
   private void send(OpenFile file, long offset, String text, boolean append) {
     byte[] bytes = text.getBytes(StandardCharsets.ISO_8859_1);
     try (TransferBuffer buffer = fs.newBuffer(bytes.length + 8)) {
-      Memory.put(buffer.address() + 8, bytes, 0, bytes.length);
+      RawMemory.put(buffer.address() + 8, bytes, 0, bytes.length);
       file.write(offset, buffer, 8, bytes.length, append);
     }
   }
@@ -96,7 +96,7 @@ public final class Files {
           buffer,
           (address, count) -> {
             byte[] bytes = new byte[count];
-            Memory.get(address, bytes, 0, count);
+            RawMemory.get(address, bytes, 0, count);
             out.writeBytes(bytes);
           });
     }

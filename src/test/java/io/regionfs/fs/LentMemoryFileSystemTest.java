@@ -12,7 +12,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.SystemEnvironment;
 import io.regionfs.fs.options.Coherence;
 import io.regionfs.fs.options.FsOptions;
@@ -21,10 +21,10 @@ import io.regionfs.memory.BackingFile;
 import io.regionfs.memory.Regions;
 import io.regionfs.memory.store.LentMemory;
 import io.regionfs.memory.store.TestMemory;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.DeviceLimits;
 import io.regionfs.net.verbs.Fabric;
-import io.regionfs.net.verbs.LockedMemory;
+import io.regionfs.net.verbs.MemlockBudget;
 import io.regionfs.net.verbs.RegisteredMemory;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
@@ -41,7 +41,8 @@ import org.junit.jupiter.api.Test;
 class LentMemoryFileSystemTest extends SharedPagesContract {
   private static final long BUDGET = 64 << 20;
   private static final DeviceLimits LIMITS =
-      new DeviceLimits("fake", 0, "none", Atomics.GLOBAL, 1 << 20, BUDGET, 16, 16, 16, 0, 0, false);
+      new DeviceLimits(
+          "fake", 0, "none", AtomicCapability.GLOBAL, 1 << 20, BUDGET, 16, 16, 16, 0, 0, false);
 
   private final FakeRegions buffers = new FakeRegions();
   private final AtomicInteger registrations = new AtomicInteger();
@@ -85,7 +86,7 @@ class LentMemoryFileSystemTest extends SharedPagesContract {
                 switch (method.getName()) {
                   case "register", "registerResident" -> registered((Long) args[0], (Long) args[1]);
                   case "limits" -> LIMITS;
-                  case "lockedMemory" -> LockedMemory.UNLIMITED;
+                  case "lockedMemory" -> MemlockBudget.UNLIMITED;
                   default -> throw new UnsupportedOperationException(method.getName());
                 });
   }
@@ -179,11 +180,11 @@ class LentMemoryFileSystemTest extends SharedPagesContract {
 
   /** What the kernel does with the file that it was given. */
   private static void kernelWrites(BackingFile file, long offset, byte[] data) {
-    long address = Memory.allocate(data.length);
-    Memory.put(address, data, 0, data.length);
+    long address = RawMemory.allocate(data.length);
+    RawMemory.put(address, data, 0, data.length);
     assertThat(LibC.INSTANCE.pwrite(file.descriptor(), address, data.length, offset))
         .isEqualTo(data.length);
-    Memory.free(address);
+    RawMemory.free(address);
   }
 
   private static BackingFile backing(OpenFile file) {
@@ -370,13 +371,13 @@ class LentMemoryFileSystemTest extends SharedPagesContract {
     }
     Attributes before = two.attributes(inode);
     try (OpenFile file = one.open(inode, 0, Files.CALLER)) {
-      long address = Memory.allocate(100);
+      long address = RawMemory.allocate(100);
       // As the kernel does for each open file.
       String again = "/proc/self/fd/" + backing(file).descriptor();
       int descriptor = LibC.INSTANCE.open(again, LibC.O_CLOEXEC, 0);
       assertThat(LibC.INSTANCE.pread(descriptor, address, 100, 0)).isEqualTo(100);
       LibC.INSTANCE.close(descriptor);
-      Memory.free(address);
+      RawMemory.free(address);
     }
     one.close(); // it may linger
     assertThat(two.attributes(inode).atime()).isAfter(before.atime());

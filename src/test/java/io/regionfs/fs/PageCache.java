@@ -3,7 +3,7 @@ package io.regionfs.fs;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.TransferBuffer;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -116,7 +116,7 @@ final class PageCache implements FileSystem.ForgetListener, AutoCloseable {
           first * PAGE,
           read.length,
           readBuffer,
-          (address, bytes) -> Memory.get(address, read, 0, bytes));
+          (address, bytes) -> RawMemory.get(address, read, 0, bytes));
     } finally {
       synchronized (this) {
         for (int i = 0; i < count; i++) {
@@ -167,7 +167,7 @@ final class PageCache implements FileSystem.ForgetListener, AutoCloseable {
   private void writeDirty() {
     for (long number : Set.copyOf(dirty)) {
       byte[] page = pages.getOrDefault(number, new byte[0]);
-      Memory.put(writeBuffer.address(), page, 0, page.length);
+      RawMemory.put(writeBuffer.address(), page, 0, page.length);
       try {
         file.writePages(number * PAGE, writeBuffer, 0, page.length);
       } catch (FsException e) {

@@ -21,7 +21,7 @@ import io.regionfs.metadata.client.Membership;
 import io.regionfs.net.rpc.RpcServer;
 import io.regionfs.net.rpc.RpcTransport;
 import io.regionfs.net.rpc.local.LocalTransport;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.Fabric;
 import io.regionfs.net.verbs.FabricListener;
 import io.regionfs.net.verbs.disni.FabricRequest;
@@ -49,7 +49,7 @@ class RemoteFileSystemTest {
     private final Host two;
     private final TestService service;
 
-    TwoHosts(Atomics atomics) throws IOException {
+    TwoHosts(AtomicCapability atomics) throws IOException {
       device = new SeatedDevice(atomics);
       one = new Host();
       two = new Host();
@@ -186,7 +186,7 @@ class RemoteFileSystemTest {
   @Nested
   class WithGlobalAtomics extends TwoHosts {
     WithGlobalAtomics() throws IOException {
-      super(Atomics.GLOBAL);
+      super(AtomicCapability.GLOBAL);
     }
   }
 
@@ -194,7 +194,7 @@ class RemoteFileSystemTest {
   @Tag("slow")
   class WithAtomicsOfTheDevice extends TwoHosts {
     WithAtomicsOfTheDevice() throws IOException {
-      super(Atomics.DEVICE);
+      super(AtomicCapability.DEVICE);
     }
   }
 
@@ -202,7 +202,7 @@ class RemoteFileSystemTest {
   @Tag("slow")
   class WithoutAtomics extends TwoHosts {
     WithoutAtomics() throws IOException {
-      super(Atomics.NONE);
+      super(AtomicCapability.NONE);
     }
   }
 }

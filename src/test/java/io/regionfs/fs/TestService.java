@@ -10,7 +10,7 @@ import io.regionfs.metadata.client.MetadataClientOptions;
 import io.regionfs.metadata.server.LocalLog;
 import io.regionfs.metadata.server.MetadataOptions;
 import io.regionfs.metadata.server.MetadataService;
-import io.regionfs.metadata.state.Replica;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.net.rpc.RpcClient;
 import io.regionfs.net.rpc.RpcServer;
 import io.regionfs.net.rpc.RpcTransport;
@@ -51,8 +51,8 @@ public final class TestService implements AutoCloseable {
   TestService(RpcTransport transport, Membership.Identity one, Membership.Identity two)
       throws IOException {
     this.transport = transport;
-    Replica replica = new Replica();
-    service = LocalLog.service(SystemEnvironment.ofProcess(), OPTIONS, replica);
+    MetaReplicaState replicaState = new MetaReplicaState();
+    service = LocalLog.service(SystemEnvironment.ofProcess(), OPTIONS, replicaState);
     server = transport.serve(loopback(0), service);
     this.one = new Host(one);
     this.two = new Host(two);

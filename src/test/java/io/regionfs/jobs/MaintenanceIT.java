@@ -2,7 +2,7 @@ package io.regionfs.jobs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.ShellQuoting;
 import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.testing.Polling;
 import io.regionfs.testing.cluster.Printed;
@@ -27,7 +27,7 @@ class MaintenanceIT {
         .on(
             host,
             "HOME=/run/home setpriv --reuid 1234 --regid 1234 --clear-groups bash -ec "
-                + ShellWords.quote(script))
+                + ShellQuoting.quote(script))
         .succeeded();
   }
 

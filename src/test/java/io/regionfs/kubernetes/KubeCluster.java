@@ -2,7 +2,7 @@ package io.regionfs.kubernetes;
 
 import static io.regionfs.testing.Polling.awaitPassed;
 
-import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.ShellQuoting;
 import io.regionfs.daemon.admin.Json;
 import io.regionfs.testing.cluster.Shell;
 import java.io.IOException;
@@ -45,7 +45,7 @@ final class KubeCluster {
   }
 
   Shell.Result inPod(String pod, String script) throws Exception {
-    return run("kubectl exec " + pod + " -- sh -ec " + ShellWords.quote(script));
+    return run("kubectl exec " + pod + " -- sh -ec " + ShellQuoting.quote(script));
   }
 
   /** The chart's pod on a node, as arguments of kubectl. */

@@ -7,7 +7,7 @@ import static io.regionfs.testing.Polling.awaitPassed;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.model.Release;
-import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.ShellQuoting;
 import io.regionfs.daemon.admin.Json;
 import io.regionfs.manual.ManualScript;
 import io.regionfs.metadata.ClusterVersion;
@@ -561,7 +561,8 @@ class KubernetesIT {
   @Test
   @Order(16)
   void theLastChartIsUpgradedWithItsValuesUnderPrograms() throws Exception {
-    kube.sh("ln -s " + ShellWords.quote(System.getProperty("regionfs.kubernetes.last")) + " last");
+    kube.sh(
+        "ln -s " + ShellQuoting.quote(System.getProperty("regionfs.kubernetes.last")) + " last");
     kube.kube("load", kube.sh("realpath last/*.oci.tar").strip());
     kube.sh(
         "helm install regionfs last/*.tgz -n regionfs --wait --set node.memory=256Mi,monitoring.enabled=true --set-string storageClasses.regionfs.parameters.replicas=2");

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.cli.Main;
 import io.regionfs.cli.up.RunCommand;
+import io.regionfs.daemon.options.GenericMountOptions;
 import io.regionfs.daemon.options.MountFlags;
-import io.regionfs.daemon.options.MountWords;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -158,7 +158,7 @@ class ManualOptionsTest {
   }
 
   private static List<String> unknownMountOptions(String list) {
-    return MountWords.split(List.of(list)).stream()
+    return GenericMountOptions.split(List.of(list)).stream()
         .filter(word -> !isMountOption(word.replaceFirst("=.*", "")))
         .map(word -> "-o " + word)
         .toList();

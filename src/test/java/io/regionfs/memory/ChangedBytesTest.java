@@ -3,7 +3,7 @@ package io.regionfs.memory;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.posix.KernelPage;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.testing.Seeds;
 import java.util.BitSet;
 import java.util.Random;
@@ -44,17 +44,17 @@ class ChangedBytesTest {
   void aCopyOfAnyPartStoresExactlyItsChangedBytes() {
     try (AnonymousBuffer source = new AnonymousBuffer(BYTES);
         AnonymousBuffer target = new AnonymousBuffer(BYTES)) {
-      Memory.fill(source.address(), BYTES, (byte) 1);
+      RawMemory.fill(source.address(), BYTES, (byte) 1);
       for (int round = 0; round < 200; round++) {
         BitSet bits = randomRuns();
         ChangedBytes changed = ChangedBytes.of(bits);
         int from = random.nextInt(changed.first(), changed.last());
         int to = random.nextInt(from, changed.last()) + 1;
-        Memory.fill(target.address(), BYTES, (byte) 0);
+        RawMemory.fill(target.address(), BYTES, (byte) 0);
         changed.copy(from, to - from, source.address() + from, target.address() + from);
         BitSet stored = new BitSet();
         for (int at = 0; at < BYTES; at++) {
-          stored.set(at, Memory.getByte(target.address() + at) == 1);
+          stored.set(at, RawMemory.getByte(target.address() + at) == 1);
         }
         bits.clear(0, from);
         bits.clear(to, BYTES);

@@ -13,7 +13,7 @@ import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Layout;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.memory.remote.RemoteRegions;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
 class CopiedRegionTest {
 
   abstract static class WhenManyWrite extends SimulatedRegionContract {
-    WhenManyWrite(Atomics atomics) throws IOException {
+    WhenManyWrite(AtomicCapability atomics) throws IOException {
       super(atomics, 3, 3);
     }
 
@@ -42,7 +42,7 @@ class CopiedRegionTest {
   @Nested
   class WithGlobalAtomics extends WhenManyWrite {
     WithGlobalAtomics() throws IOException {
-      super(Atomics.GLOBAL);
+      super(AtomicCapability.GLOBAL);
     }
   }
 
@@ -50,7 +50,7 @@ class CopiedRegionTest {
   @Tag("slow")
   class WithAtomicsOfTheDevice extends WhenManyWrite {
     WithAtomicsOfTheDevice() throws IOException {
-      super(Atomics.DEVICE);
+      super(AtomicCapability.DEVICE);
     }
   }
 
@@ -58,7 +58,7 @@ class CopiedRegionTest {
   @Tag("slow")
   class WithoutAtomics extends WhenManyWrite {
     WithoutAtomics() throws IOException {
-      super(Atomics.NONE);
+      super(AtomicCapability.NONE);
     }
   }
 

@@ -6,7 +6,7 @@ import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.memory.homes.RemoteOptions;
 import io.regionfs.memory.remote.RemoteRegions;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.DeviceUnderTest;
 import io.regionfs.net.verbs.soft.SeatedDevice;
 import java.io.IOException;
@@ -21,7 +21,7 @@ class CopyBetweenHomesTest {
   private static final int MIB = 1 << 20;
   private static final NodeId THIRD = new NodeId(8);
 
-  private final DeviceUnderTest device = new SeatedDevice(Atomics.DEVICE);
+  private final DeviceUnderTest device = new SeatedDevice(AtomicCapability.DEVICE);
   private RemoteHost second;
   private RemoteHost third;
   private RemoteRegions secondOfThird;

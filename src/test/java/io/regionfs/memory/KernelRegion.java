@@ -38,9 +38,9 @@ final class KernelRegion implements Region {
   }
 
   @Override
-  public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
-    long count = check(C.pread(fd, staging.address(), length, offset));
-    sink.accept(staging.address(), (int) count);
+  public void read(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
+    long count = check(C.pread(fd, bounceBuffer.address(), length, offset));
+    sink.accept(bounceBuffer.address(), (int) count);
   }
 
   @Override

@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.homes.RemoteOptions;
 import io.regionfs.net.verbs.Access;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.Fabric;
-import io.regionfs.net.verbs.LockedMemory;
+import io.regionfs.net.verbs.MemlockBudget;
 import io.regionfs.net.verbs.soft.SeatedDevice;
 import java.io.IOException;
 import java.lang.reflect.InvocationHandler;
@@ -37,7 +37,7 @@ class LimitedLockedMemoryTest extends RegionContract {
 
   private final AtomicLong mostRegistered = new AtomicLong();
 
-  private final SeatedDevice device = new SeatedDevice(Atomics.GLOBAL);
+  private final SeatedDevice device = new SeatedDevice(AtomicCapability.GLOBAL);
   private final List<RemoteHost> hosts = new ArrayList<>();
 
   @Override
@@ -59,12 +59,12 @@ class LimitedLockedMemoryTest extends RegionContract {
   protected Regions start(long capacityBytes) throws IOException {
     RemoteHost host = new RemoteHost(capacityBytes, device);
     hosts.add(host);
-    LockedMemory locked = new LockedMemory(LIMIT);
+    MemlockBudget memlockBudget = new MemlockBudget(LIMIT);
     InvocationHandler limited =
         (proxy, method, arguments) -> {
           try {
             return method.getName().equals("lockedMemory")
-                ? locked
+                ? memlockBudget
                 : method.invoke(host.borrowerFabric, arguments);
           } catch (InvocationTargetException e) {
             throw e.getCause();
@@ -88,12 +88,12 @@ class LimitedLockedMemoryTest extends RegionContract {
         try (TransferBuffer buffer = regions.newBuffer(2 * MIB);
             Region region = regions.open(inode, home(), true)) {
           long last = buffer.address() + buffer.capacity() - Long.BYTES;
-          Memory.putLong(last, inode.value());
+          RawMemory.putLong(last, inode.value());
           allHaveBuffers.await(30, TimeUnit.SECONDS);
           region.write(0, buffer, 0, buffer.capacity());
-          Memory.putLong(last, 0);
+          RawMemory.putLong(last, 0);
           region.read(0, buffer.capacity(), buffer, (address, length) -> {});
-          return Memory.getLong(last) - inode.value();
+          return RawMemory.getLong(last) - inode.value();
         }
       });
     }
@@ -110,27 +110,27 @@ class LimitedLockedMemoryTest extends RegionContract {
 
   @Test
   void moreHostsNeedAHigherLimit() {
-    assertThat(new LockedMemory(LIMIT).sufficesFor(1, false)).isTrue();
-    assertThat(new LockedMemory(LIMIT).sufficesFor(2, false)).isFalse();
-    assertThat(LockedMemory.UNLIMITED.sufficesFor(100_000, false)).isTrue();
+    assertThat(new MemlockBudget(LIMIT).sufficesFor(1, false)).isTrue();
+    assertThat(new MemlockBudget(LIMIT).sufficesFor(2, false)).isFalse();
+    assertThat(MemlockBudget.UNLIMITED.sufficesFor(100_000, false)).isTrue();
     for (int hosts = 1; hosts < 2000; hosts++) { // the manual's rule
-      assertThat(new LockedMemory(40L * MIB * hosts).sufficesFor(hosts, false)).isTrue();
+      assertThat(new MemlockBudget(40L * MIB * hosts).sufficesFor(hosts, false)).isTrue();
     }
   }
 
   @Test
   void aTurnOutwaitsARefusalOfTheDevice() throws Exception {
-    LockedMemory locked = new LockedMemory(LIMIT);
+    MemlockBudget memlockBudget = new MemlockBudget(LIMIT);
     AtomicLong attempts = new AtomicLong();
     try (TransferBuffer buffer = regions.newBuffer(MIB)) {
-      LockedMemory.Registering refusedTwice =
+      MemlockBudget.Registering refusedTwice =
           () -> {
             if (attempts.incrementAndGet() < 3) {
               throw new IOException("no memory");
             }
             return hosts.get(0).borrowerFabric.register(buffer.address(), MIB, Access.LOCAL);
           };
-      locked.awaitTurn(LIMIT, refusedTwice).close(); // each attempt takes the whole share
+      memlockBudget.awaitTurn(LIMIT, refusedTwice).close(); // each attempt takes the whole share
     }
     assertThat(attempts).hasValue(3);
   }

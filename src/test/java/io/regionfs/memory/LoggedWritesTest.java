@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.base.model.Block;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Layout;
-import io.regionfs.memory.Changes.Range;
+import io.regionfs.memory.WrittenRanges.Range;
 import io.regionfs.memory.homes.RemoteOptions;
 import io.regionfs.memory.remote.MemoryBatch;
 import io.regionfs.memory.remote.RemoteMemory;
 import io.regionfs.memory.remote.RemoteRegions;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.DeviceUnderTest;
 import io.regionfs.net.verbs.soft.SeatedDevice;
 import java.io.IOException;
@@ -24,8 +24,8 @@ class LoggedWritesTest {
   private static final long FAR = 1L << 30;
 
   @ParameterizedTest
-  @EnumSource(Atomics.class)
-  void theLogNamesTheWritesOfAMountAndOfTheLibrary(Atomics atomics) throws IOException {
+  @EnumSource(AtomicCapability.class)
+  void theLogNamesTheWritesOfAMountAndOfTheLibrary(AtomicCapability atomics) throws IOException {
     try (DeviceUnderTest device = new SeatedDevice(atomics);
         RemoteHost host = new RemoteHost(64 << 20, device);
         RemoteRegions regions = host.regions(RemoteOptions.defaults());
@@ -44,10 +44,10 @@ class LoggedWritesTest {
       memory.execute(batch);
       memory.giveBack(batch);
 
-      Changes changes = remote.changesSince(version);
-      assertThat(changes.ranges())
+      WrittenRanges writtenRanges = remote.changesSince(version);
+      assertThat(writtenRanges.ranges())
           .containsExactly(block(0), block(2), block(6), new Range(FAR, FAR + FAR / 4096));
-      assertThat(remote.changesSince(changes.version()).ranges()).isEmpty();
+      assertThat(remote.changesSince(writtenRanges.version()).ranges()).isEmpty();
       assertThat(host.handler().callCounts()).doesNotContainKey("store");
     }
   }

@@ -154,15 +154,15 @@ class LostCopiesTest {
     Runnable answer = homes.network.hold(failOvers::contains);
     homes.kill(TWO);
     homes.cluster.eventually(() -> assertThat(failOvers).isNotEmpty());
-    assertThat(slot.state()).isEqualTo(Slot.HAS_COPIES);
+    assertThat(slot.state()).isEqualTo(SlotLayout.HAS_COPIES);
 
     Runnable heal = homes.cutFromService(ONE);
     homes.cluster.eventually(() -> assertThat(homes.outsider.metadata().isAlive(ONE)).isFalse());
-    assertThat(slot.state()).isEqualTo(Slot.MOVING);
+    assertThat(slot.state()).isEqualTo(SlotLayout.MOVING);
 
     heal.run();
     answer.run();
-    homes.cluster.eventually(() -> assertThat(slot.state()).isEqualTo(Slot.HAS_COPIES));
+    homes.cluster.eventually(() -> assertThat(slot.state()).isEqualTo(SlotLayout.HAS_COPIES));
   }
 
   private boolean isUnwritten(InodeId file) {

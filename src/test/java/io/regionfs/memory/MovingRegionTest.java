@@ -11,7 +11,7 @@ import io.regionfs.base.model.Layout;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.memory.remote.MemoryBatch;
 import io.regionfs.memory.remote.RemoteMemory;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.testing.Rounds;
 import java.io.IOException;
 import java.time.Duration;
@@ -43,7 +43,7 @@ class MovingRegionTest {
     private final CompletableFuture<Integer> moves = homes.cluster.inBackground(this::moveOnAndOn);
     private boolean over;
 
-    WhileItMoves(Atomics atomics) throws IOException {
+    WhileItMoves(AtomicCapability atomics) throws IOException {
       super(atomics, 2, 1);
     }
 
@@ -103,7 +103,7 @@ class MovingRegionTest {
   @Nested
   class WithGlobalAtomics extends WhileItMoves {
     WithGlobalAtomics() throws IOException {
-      super(Atomics.GLOBAL);
+      super(AtomicCapability.GLOBAL);
     }
   }
 
@@ -111,7 +111,7 @@ class MovingRegionTest {
   @Tag("slow")
   class WithAtomicsOfTheDevice extends WhileItMoves {
     WithAtomicsOfTheDevice() throws IOException {
-      super(Atomics.DEVICE);
+      super(AtomicCapability.DEVICE);
     }
   }
 
@@ -119,7 +119,7 @@ class MovingRegionTest {
   @Tag("slow")
   class WithoutAtomics extends WhileItMoves {
     WithoutAtomics() throws IOException {
-      super(Atomics.NONE);
+      super(AtomicCapability.NONE);
     }
   }
 

@@ -1,6 +1,6 @@
 package io.regionfs.memory;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.util.BitSet;
 import java.util.Random;
 
@@ -36,7 +36,7 @@ public final class RegionBytes implements AutoCloseable {
             throw new AssertionError("the sink was called twice");
           }
           result[0] = new byte[count];
-          Memory.get(address, result[0], 0, count);
+          RawMemory.get(address, result[0], 0, count);
         });
     if (result[0] == null) {
       throw new AssertionError("the sink was not called");
@@ -72,7 +72,7 @@ public final class RegionBytes implements AutoCloseable {
 
   private int fill(byte[] data) {
     int position = Math.min(13, buffer.capacity() - data.length);
-    Memory.put(buffer.address() + position, data, 0, data.length);
+    RawMemory.put(buffer.address() + position, data, 0, data.length);
     return position;
   }
 

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.memory.homes.RemoteOptions;
 import io.regionfs.memory.remote.RemoteRegionsFixture;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.DeviceUnderTest;
 import io.regionfs.net.verbs.soft.SeatedDevice;
 import java.io.IOException;
@@ -21,8 +21,8 @@ class RemoteDirectRegionTest {
   void onlyTheHomeIsAskedForTheSizeUntilItsKernelHasLeftTheFile() throws IOException {
     InodeId inode = new InodeId(2);
     AtomicInteger slotReads = new AtomicInteger();
-    GatedFabric.Gate gate = (peer, bytes) -> slotReads.addAndGet(bytes == Slot.BYTES ? 1 : 0);
-    SeatedDevice device = new SeatedDevice(Atomics.GLOBAL);
+    GatedFabric.Gate gate = (peer, bytes) -> slotReads.addAndGet(bytes == SlotLayout.BYTES ? 1 : 0);
+    SeatedDevice device = new SeatedDevice(AtomicCapability.GLOBAL);
     try (RemoteHost host = new RemoteHost(1 << 24, device);
         DirectRegions regions =
             new DirectRegions(
@@ -77,7 +77,7 @@ class RemoteDirectRegionTest {
   @Nested
   class WithGlobalAtomics extends UsedAtHome {
     WithGlobalAtomics() {
-      super(new SeatedDevice(Atomics.GLOBAL));
+      super(new SeatedDevice(AtomicCapability.GLOBAL));
     }
   }
 
@@ -85,7 +85,7 @@ class RemoteDirectRegionTest {
   @Tag("slow")
   class WithAtomicsOfTheDevice extends UsedAtHome {
     WithAtomicsOfTheDevice() {
-      super(new SeatedDevice(Atomics.DEVICE));
+      super(new SeatedDevice(AtomicCapability.DEVICE));
     }
   }
 
@@ -93,7 +93,7 @@ class RemoteDirectRegionTest {
   @Tag("slow")
   class WithoutAtomics extends UsedAtHome {
     WithoutAtomics() {
-      super(new SeatedDevice(Atomics.NONE));
+      super(new SeatedDevice(AtomicCapability.NONE));
     }
   }
 }

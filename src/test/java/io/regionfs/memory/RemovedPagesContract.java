@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.homes.RemoteOptions;
 import io.regionfs.memory.remote.RemoteRegions;
 import io.regionfs.net.verbs.DeviceUnderTest;
@@ -43,7 +43,7 @@ abstract class RemovedPagesContract {
     regions = host.regions(RemoteOptions.defaults());
     buffer = MappedBuffer.make(host.borrowerFabric, BYTES);
     atHome = host.memory().open(INODE, RemoteHost.HOME, true);
-    Memory.fill(buffer.address(), BYTES, (byte) 1);
+    RawMemory.fill(buffer.address(), BYTES, (byte) 1);
     atHome.write(0, buffer, 0, BYTES);
     file = Objects.requireNonNull(atHome.passThrough());
     int protection = LibC.PROT_READ | LibC.PROT_WRITE;
@@ -76,13 +76,13 @@ abstract class RemovedPagesContract {
   }
 
   private void writeRemotely(long word) {
-    Memory.putLong(buffer.address(), word);
+    RawMemory.putLong(buffer.address(), word);
     remote.write(PAGE, buffer, 0, Long.BYTES);
   }
 
   private long wordIn(Region region) {
     long[] word = {-1};
-    region.read(PAGE, Long.BYTES, buffer, (address, count) -> word[0] = Memory.getLong(address));
+    region.read(PAGE, Long.BYTES, buffer, (address, count) -> word[0] = RawMemory.getLong(address));
     return word[0];
   }
 
@@ -101,15 +101,15 @@ abstract class RemovedPagesContract {
     assertThat(atHome.stat().allocatedBytes()).isEqualTo(BYTES - PAGE);
     assertThat(wordIn(remote)).isZero();
     writeRemotely(7);
-    assertThat(Memory.getLongVolatile(mapping + PAGE)).isEqualTo(7);
+    assertThat(RawMemory.getLongVolatile(mapping + PAGE)).isEqualTo(7);
   }
 
   @Test
   void aPageThatWasFilledAgainIsNoticedWithoutAnyCall() {
     removePage();
-    Memory.putLongVolatile(mapping + PAGE, 5);
+    RawMemory.putLongVolatile(mapping + PAGE, 5);
     Polling.await("the new page is read", () -> wordIn(remote) == 5);
     writeRemotely(7);
-    assertThat(Memory.getLongVolatile(mapping + PAGE)).isEqualTo(7);
+    assertThat(RawMemory.getLongVolatile(mapping + PAGE)).isEqualTo(7);
   }
 }

@@ -1,6 +1,6 @@
 package io.regionfs.memory;
 
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.DeviceUnderTest;
 import io.regionfs.net.verbs.soft.SeatedDevice;
 
@@ -9,6 +9,6 @@ import io.regionfs.net.verbs.soft.SeatedDevice;
 class RemovedPagesTest extends RemovedPagesContract {
   @Override
   DeviceUnderTest device() {
-    return new SeatedDevice(Atomics.GLOBAL);
+    return new SeatedDevice(AtomicCapability.GLOBAL);
   }
 }

@@ -8,7 +8,7 @@ import io.regionfs.memory.homes.RemoteOptions;
 import io.regionfs.memory.remote.MemoryBatch;
 import io.regionfs.memory.remote.RemoteMemory;
 import io.regionfs.memory.remote.RemoteRegions;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.DeviceUnderTest;
 import io.regionfs.net.verbs.soft.SeatedDevice;
 import java.io.IOException;
@@ -29,7 +29,7 @@ class SharedKeysTest {
   private Region atHome;
 
   DeviceUnderTest device() throws IOException {
-    return new SeatedDevice(Atomics.GLOBAL);
+    return new SeatedDevice(AtomicCapability.GLOBAL);
   }
 
   private void start(long pinBudgetBytes, long stride) throws IOException {

@@ -1,6 +1,6 @@
 package io.regionfs.memory;
 
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.disni.AddressedDevice;
 import java.io.IOException;
 import org.junit.jupiter.api.Tag;
@@ -17,6 +17,6 @@ import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
     disabledReason = AddressedDevice.NONE)
 class SharedRegionNativeTest extends SharedRegionTest.OfThreeHosts {
   SharedRegionNativeTest() throws IOException {
-    super(new AddressedDevice(), Atomics.NONE);
+    super(new AddressedDevice(), AtomicCapability.NONE);
   }
 }

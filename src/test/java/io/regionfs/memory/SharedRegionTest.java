@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.model.InodeId;
 import io.regionfs.memory.homes.RemoteOptions;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.DeviceLimits;
 import io.regionfs.net.verbs.DeviceUnderTest;
 import io.regionfs.net.verbs.Fabric;
@@ -46,11 +46,11 @@ class SharedRegionTest {
     /** At home, twice from elsewhere, and the home's kernel if it is there. */
     private final List<Regions> ways = new ArrayList<>();
 
-    OfThreeHosts(DeviceUnderTest device, Atomics ofTheThird) throws IOException {
+    OfThreeHosts(DeviceUnderTest device, AtomicCapability ofTheThird) throws IOException {
       this(device, ofTheThird, Kernel.AWAY);
     }
 
-    private OfThreeHosts(DeviceUnderTest device, Atomics ofTheThird, Kernel kernel)
+    private OfThreeHosts(DeviceUnderTest device, AtomicCapability ofTheThird, Kernel kernel)
         throws IOException {
       this.device = device;
       host = new RemoteHost(64 << 20, device);
@@ -78,7 +78,7 @@ class SharedRegionTest {
     }
 
     /** A fabric that knows other atomics of its device than there are. */
-    private static Fabric sayingOfAtomics(Fabric fabric, Atomics atomics) {
+    private static Fabric sayingOfAtomics(Fabric fabric, AtomicCapability atomics) {
       return (Fabric)
           Proxy.newProxyInstance(
               Fabric.class.getClassLoader(),
@@ -93,7 +93,7 @@ class SharedRegionTest {
               });
     }
 
-    private static DeviceLimits with(DeviceLimits limits, Atomics atomics) {
+    private static DeviceLimits with(DeviceLimits limits, AtomicCapability atomics) {
       return new DeviceLimits(
           limits.device(),
           limits.port(),
@@ -137,14 +137,14 @@ class SharedRegionTest {
   @Nested
   class WithGlobalAtomics extends OfThreeHosts {
     WithGlobalAtomics() throws IOException {
-      super(new SeatedDevice(Atomics.GLOBAL), Atomics.GLOBAL);
+      super(new SeatedDevice(AtomicCapability.GLOBAL), AtomicCapability.GLOBAL);
     }
   }
 
   @Nested
   class WithAtomicsOfTheDevice extends OfThreeHosts {
     WithAtomicsOfTheDevice() throws IOException {
-      super(new SeatedDevice(Atomics.DEVICE), Atomics.DEVICE);
+      super(new SeatedDevice(AtomicCapability.DEVICE), AtomicCapability.DEVICE);
     }
   }
 
@@ -152,21 +152,21 @@ class SharedRegionTest {
   @Tag("slow")
   class WithAtomicsOfTheDeviceThatOneHostLacks extends OfThreeHosts {
     WithAtomicsOfTheDeviceThatOneHostLacks() throws IOException {
-      super(new SeatedDevice(Atomics.DEVICE), Atomics.NONE);
+      super(new SeatedDevice(AtomicCapability.DEVICE), AtomicCapability.NONE);
     }
   }
 
   @Nested
   class WithoutAtomics extends OfThreeHosts {
     WithoutAtomics() throws IOException {
-      super(new SeatedDevice(Atomics.NONE), Atomics.NONE);
+      super(new SeatedDevice(AtomicCapability.NONE), AtomicCapability.NONE);
     }
   }
 
   @Nested
   class BesideTheKernel extends OfThreeHosts {
     BesideTheKernel() throws IOException {
-      super(new SeatedDevice(Atomics.GLOBAL), Atomics.GLOBAL, Kernel.THERE);
+      super(new SeatedDevice(AtomicCapability.GLOBAL), AtomicCapability.GLOBAL, Kernel.THERE);
     }
   }
 
@@ -174,14 +174,17 @@ class SharedRegionTest {
   @Tag("slow")
   class WithAtomicsOfTheDeviceBesideTheKernel extends OfThreeHosts {
     WithAtomicsOfTheDeviceBesideTheKernel() throws IOException {
-      super(new SeatedDevice(Atomics.DEVICE), Atomics.NONE, Kernel.THERE);
+      super(new SeatedDevice(AtomicCapability.DEVICE), AtomicCapability.NONE, Kernel.THERE);
     }
   }
 
   @Nested
   class WhileTheKernelComesAndGoes extends OfThreeHosts {
     WhileTheKernelComesAndGoes() throws IOException {
-      super(new SeatedDevice(Atomics.GLOBAL), Atomics.GLOBAL, Kernel.COMING_AND_GOING);
+      super(
+          new SeatedDevice(AtomicCapability.GLOBAL),
+          AtomicCapability.GLOBAL,
+          Kernel.COMING_AND_GOING);
     }
   }
 
@@ -189,7 +192,10 @@ class SharedRegionTest {
   @Tag("slow")
   class WithAtomicsOfTheDeviceWhileTheKernelComesAndGoes extends OfThreeHosts {
     WithAtomicsOfTheDeviceWhileTheKernelComesAndGoes() throws IOException {
-      super(new SeatedDevice(Atomics.DEVICE), Atomics.NONE, Kernel.COMING_AND_GOING);
+      super(
+          new SeatedDevice(AtomicCapability.DEVICE),
+          AtomicCapability.NONE,
+          Kernel.COMING_AND_GOING);
     }
   }
 }

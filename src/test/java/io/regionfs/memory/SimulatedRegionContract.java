@@ -5,7 +5,7 @@ import static io.regionfs.memory.SimulatedHomes.TWO;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.model.InodeId;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.simulation.SimulatedCluster;
 import java.io.IOException;
 import java.time.Duration;
@@ -19,7 +19,7 @@ abstract class SimulatedRegionContract extends SharedRegionContract {
   final SimulatedHomes homes;
   final InodeId inode;
 
-  SimulatedRegionContract(Atomics atomics, int hosts, int replicas) throws IOException {
+  SimulatedRegionContract(AtomicCapability atomics, int hosts, int replicas) throws IOException {
     SimulatedCluster cluster = new SimulatedCluster(SimulatedCluster.SEED);
     cluster.useAtomics(atomics);
     homes = new SimulatedHomes(hosts, cluster);

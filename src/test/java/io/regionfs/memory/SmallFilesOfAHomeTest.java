@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.memory.homes.RemoteOptions;
 import io.regionfs.memory.remote.RemoteRegions;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.soft.SeatedDevice;
 import java.io.IOException;
 import java.util.List;
@@ -23,7 +23,7 @@ class SmallFilesOfAHomeTest {
 
   @Test
   void withoutPayloadsManyBytesComeInTheReply() throws IOException {
-    SeatedDevice device = new SeatedDevice(Atomics.GLOBAL);
+    SeatedDevice device = new SeatedDevice(AtomicCapability.GLOBAL);
     try (RemoteHost host = new RemoteHost(1 << 24, device);
         RemoteRegions regions = host.regions(RemoteOptions.defaults());
         RegionBytes bytes = new RegionBytes(regions)) {
@@ -49,7 +49,7 @@ class SmallFilesOfAHomeTest {
 
   @Test
   void thoseThatAProgramMayChangeAreLeftOut() throws IOException {
-    SeatedDevice device = new SeatedDevice(Atomics.GLOBAL);
+    SeatedDevice device = new SeatedDevice(AtomicCapability.GLOBAL);
     try (RemoteHost host = new RemoteHost(1 << 24, device);
         Regions regions = host.regions(RemoteOptions.defaults());
         RegionBytes bytes = new RegionBytes(regions)) {

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.verbs.Access;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.Batch;
 import io.regionfs.net.verbs.Connection;
 import io.regionfs.net.verbs.RegisteredMemory;
@@ -65,28 +65,28 @@ class WithdrawnKeyTest {
 
   @Test
   void theKeyOfAFileThatIsGoneOpensNothing() throws Exception {
-    long buffer = Memory.allocate(Long.BYTES);
-    try (SeatedDevice device = new SeatedDevice(Atomics.GLOBAL);
+    long buffer = RawMemory.allocate(Long.BYTES);
+    try (SeatedDevice device = new SeatedDevice(AtomicCapability.GLOBAL);
         RemoteHost home = new RemoteHost(64L << 20, device);
         RegisteredMemory local = home.borrowerFabric.register(buffer, Long.BYTES, Access.LOCAL)) {
       home.memory().make(new InodeId(1));
       Exposure before = expose(home, 1);
-      Memory.putLong(buffer, 1);
+      RawMemory.putLong(buffer, 1);
       use(home, before, local, true);
       home.drop(new InodeId(1));
       isRefused(home, before, local, false);
       home.memory().make(new InodeId(2));
       Exposure after = expose(home, 2);
-      Memory.putLong(buffer, SECRET);
+      RawMemory.putLong(buffer, SECRET);
       use(home, after, local, true);
-      Memory.putLong(buffer, 0);
+      RawMemory.putLong(buffer, 0);
       isRefused(home, before, local, false);
-      assertThat(Memory.getLong(buffer)).as("nothing was read").isZero();
+      assertThat(RawMemory.getLong(buffer)).as("nothing was read").isZero();
       isRefused(home, before, local, true);
       use(home, after, local, false);
-      assertThat(Memory.getLong(buffer)).as("nothing was overwritten").isEqualTo(SECRET);
+      assertThat(RawMemory.getLong(buffer)).as("nothing was overwritten").isEqualTo(SECRET);
     } finally {
-      Memory.free(buffer);
+      RawMemory.free(buffer);
     }
   }
 }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.history.NameHistory;
 import io.regionfs.testing.Seeds;
 import io.regionfs.testing.cluster.CommonCluster;
@@ -188,13 +188,13 @@ class CoherenceIT extends CommonCluster {
   /** The errno; 0: it can be opened. */
   private int openByHandle(int host, long inode) {
     int mount = LibC.INSTANCE.open(cluster.mnt(host).toString(), LibC.O_CLOEXEC, 0);
-    long handle = Memory.allocate(20);
+    long handle = RawMemory.allocate(20);
     try {
-      Memory.putInt(handle, 12);
-      Memory.putInt(handle + 4, 0x81); // FILEID_INO64_GEN
-      Memory.putInt(handle + 8, (int) (inode >>> 32));
-      Memory.putInt(handle + 12, (int) inode);
-      Memory.putInt(handle + 16, 0);
+      RawMemory.putInt(handle, 12);
+      RawMemory.putInt(handle + 4, 0x81); // FILEID_INO64_GEN
+      RawMemory.putInt(handle + 8, (int) (inode >>> 32));
+      RawMemory.putInt(handle + 12, (int) inode);
+      RawMemory.putInt(handle + 16, 0);
       int file = LibC.INSTANCE.open_by_handle_at(mount, handle, LibC.O_CLOEXEC);
       int errno = file < 0 ? LibC.errno() : 0;
       if (file >= 0) {
@@ -202,7 +202,7 @@ class CoherenceIT extends CommonCluster {
       }
       return errno;
     } finally {
-      Memory.free(handle);
+      RawMemory.free(handle);
       LibC.INSTANCE.close(mount);
     }
   }

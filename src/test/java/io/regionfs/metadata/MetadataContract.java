@@ -26,7 +26,7 @@ import io.regionfs.metadata.client.RecallHandler;
 import io.regionfs.metadata.server.LocalLog;
 import io.regionfs.metadata.server.MetadataOptions;
 import io.regionfs.metadata.server.MetadataService;
-import io.regionfs.metadata.state.Replica;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.net.rpc.RpcClient;
 import io.regionfs.net.rpc.RpcServer;
 import io.regionfs.net.rpc.RpcTransport;
@@ -147,13 +147,13 @@ public abstract class MetadataContract {
   @BeforeEach
   void start() throws Exception {
     transport = newTransport();
-    Replica replica = new Replica();
+    MetaReplicaState replicaState = new MetaReplicaState();
     service =
         new MetadataService(
             SystemEnvironment.ofProcess(),
             new MetadataOptions("cluster-x", "here", LEASE),
-            replica,
-            new LocalLog(replica),
+            replicaState,
+            new LocalLog(replicaState),
             null,
             transport,
             new SimpleMeterRegistry());

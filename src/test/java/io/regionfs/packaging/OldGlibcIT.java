@@ -8,7 +8,7 @@ import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.domain.ReferencedClassObject;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.Md5;
 import io.regionfs.base.posix.processes.SpawnedProcess;
@@ -52,7 +52,7 @@ class OldGlibcIT {
             .forEach(binding -> found.add(binding.reflect()));
       }
     }
-    assertThat(found).contains(LibC.class, FilesAt.Calls.class, SpawnedProcess.Calls.class);
+    assertThat(found).contains(LibC.class, AtSyscalls.Calls.class, SpawnedProcess.Calls.class);
     found.removeAll(List.of(LibFuse2.class, Md5.LibCrypto.class));
     return found;
   }

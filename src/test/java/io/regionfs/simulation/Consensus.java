@@ -7,8 +7,8 @@ import io.regionfs.metadata.server.log.LogFullException;
 import io.regionfs.metadata.server.log.ReplicatedLog;
 import io.regionfs.metadata.server.log.ReplicatedLog.Leadership;
 import io.regionfs.metadata.server.log.ReplicatedLog.NotLeading;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.metadata.state.Namespace;
-import io.regionfs.metadata.state.Replica;
 import io.regionfs.metadata.state.StateView;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Query;
@@ -60,7 +60,7 @@ public final class Consensus {
   /** In each tick, a deposed leader notices with this chance. */
   private final int noticesOneIn;
 
-  private final Replica observer = new Replica();
+  private final MetaReplicaState observer = new MetaReplicaState();
   private final List<Runnable> commitListeners = new ArrayList<>();
   private Room room = Room.PLENTY;
   private LayoutListener layouts = (file, before) -> {};
@@ -214,7 +214,7 @@ public final class Consensus {
   }
 
   final class Member implements ReplicatedLog {
-    final Replica replica = new Replica();
+    final MetaReplicaState replica = new MetaReplicaState();
 
     private final SimulatedProcess process;
     private final String address;
@@ -237,7 +237,7 @@ public final class Consensus {
 
     private void restoreFrom(Member other) {
       ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-      try (Replica.Snapshot snapshot = other.replica.snapshot()) {
+      try (MetaReplicaState.Snapshot snapshot = other.replica.snapshot()) {
         snapshot.writeTo(bytes);
         replica.restore(new ByteArrayInputStream(bytes.toByteArray()));
       } catch (IOException e) {

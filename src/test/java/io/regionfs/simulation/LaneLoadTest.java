@@ -6,7 +6,7 @@ import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Name;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.metadata.server.MetadataOptions;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.lanes.LaneOptions;
 import io.regionfs.net.verbs.lanes.LaneTraffic;
 import io.regionfs.net.verbs.lanes.LanedFabric;
@@ -42,7 +42,7 @@ class LaneLoadTest {
               1,
               MetadataOptions.DEFAULT_SHARED_PAUSE,
               lanes.sizedFor(64));
-      cluster.device = new SimulatedFabric.Device(Atomics.GLOBAL, false);
+      cluster.device = new SimulatedFabric.Device(AtomicCapability.GLOBAL, false);
       cluster.network.fixedDelayNanos = ROUND_TRIP_NANOS / 2;
       home = cluster.add(64 << 20, "dirsync");
       file = home.files().makeFile(InodeId.ROOT, Name.of("file"), 0666, Program.CALLER).inode();

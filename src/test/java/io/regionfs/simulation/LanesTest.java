@@ -6,7 +6,7 @@ import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Name;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.metadata.server.MetadataOptions;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.Connection;
 import io.regionfs.net.verbs.lanes.LaneOptions;
 import io.regionfs.net.verbs.lanes.LaneTraffic;
@@ -45,7 +45,9 @@ class LanesTest {
             1,
             MetadataOptions.DEFAULT_SHARED_PAUSE,
             new LaneOptions(List.of(Network.addressOfLink(1)), (int) LANES, true, ALWAYS));
-    cluster.device = new SimulatedFabric.Device(cards ? Atomics.DEVICE : Atomics.GLOBAL, cards);
+    cluster.device =
+        new SimulatedFabric.Device(
+            cards ? AtomicCapability.DEVICE : AtomicCapability.GLOBAL, cards);
     home = cluster.add(64 << 20, "dirsync");
     writer = cluster.add(64 << 20, "dirsync");
     file = home.files().makeFile(InodeId.ROOT, Name.of("file"), 0666, Program.CALLER).inode();

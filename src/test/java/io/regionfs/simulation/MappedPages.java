@@ -3,7 +3,7 @@ package io.regionfs.simulation;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.posix.KernelPage;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.memory.ReadSink;
@@ -75,13 +75,14 @@ final class MappedPages implements FileSystem.ForgetListener {
   private byte[] fault(long start) {
     faults++;
     byte[] bytes = new byte[PAGE];
-    file.readPages(start, PAGE, buffer, (address, count) -> Memory.get(address, bytes, 0, count));
+    file.readPages(
+        start, PAGE, buffer, (address, count) -> RawMemory.get(address, bytes, 0, count));
     return bytes;
   }
 
   private void writeBack(long start, byte[] bytes) {
     if (dirty.remove(start)) {
-      Memory.put(buffer.address(), bytes, 0, PAGE);
+      RawMemory.put(buffer.address(), bytes, 0, PAGE);
       requests.accept(start, () -> file.writePages(start, buffer, 0, PAGE));
     }
   }
@@ -89,14 +90,14 @@ final class MappedPages implements FileSystem.ForgetListener {
   @Override
   public int retrieve(InodeId inode, long offset, int length, ReadSink sink) {
     byte[] page = pages.get(offset);
-    long copy = Memory.allocate(length);
+    long copy = RawMemory.allocate(length);
     int count = 0;
     for (; page != null && count < length; page = pages.get(offset + count)) {
-      Memory.put(copy + count, page, 0, PAGE);
+      RawMemory.put(copy + count, page, 0, PAGE);
       count += PAGE;
     }
     sink.accept(copy, count);
-    Memory.free(copy);
+    RawMemory.free(copy);
     return count;
   }
 

@@ -1,8 +1,8 @@
 package io.regionfs.simulation;
 
 import io.regionfs.base.model.Errno;
-import io.regionfs.base.posix.Memory;
-import io.regionfs.metadata.Messages;
+import io.regionfs.base.posix.RawMemory;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.net.auth.NobodyListensException;
 import io.regionfs.net.rpc.ClusterMember;
 import io.regionfs.net.rpc.Payload;
@@ -497,7 +497,7 @@ public final class Network {
         public void reply(Reply reply) {
           if (source != null) {
             sent = new byte[source.capacity()];
-            Memory.get(source.address(), sent, 0, sent.length);
+            RawMemory.get(source.address(), sent, 0, sent.length);
             source.close();
             source = null;
           }
@@ -508,7 +508,7 @@ public final class Network {
 
     void deliver() {
       if (target != null) {
-        Memory.put(target.address(), sent, 0, sent.length);
+        RawMemory.put(target.address(), sent, 0, sent.length);
       }
     }
   }
@@ -583,7 +583,7 @@ public final class Network {
             process,
             Collections.nCopies(lanes.links(), one),
             lanes.furtherAddresses(),
-            Messages::address);
+            ProtoConversions::address);
   }
 
   private RpcTransport transportOfLink(SimulatedProcess process) {

@@ -6,7 +6,7 @@ import io.regionfs.base.restart.MountRecords;
 import io.regionfs.base.threads.Workers;
 import io.regionfs.caching.copies.CachedCopies;
 import io.regionfs.caching.disk.DiskOptions;
-import io.regionfs.client.Lifetimes;
+import io.regionfs.client.ResourceCloser;
 import io.regionfs.client.RpcDispatcher;
 import io.regionfs.client.Session;
 import io.regionfs.client.Transports;
@@ -160,7 +160,7 @@ public final class NodeHost extends Host {
   private NodeCore open(SimulatedProcess started) throws IOException {
     boolean isNew = !hasStarted;
     hasStarted = true;
-    Lifetimes lifetimes = started.lifetimes;
+    ResourceCloser lifetimes = started.lifetimes;
     Transports transports = cluster.transportsOf(started, flags.timeout());
     RpcDispatcher dispatcher = new RpcDispatcher(false, flags.readOnlyHost());
     InetSocketAddress data = new InetSocketAddress(address.getAddress(), address.getPort() + 1);

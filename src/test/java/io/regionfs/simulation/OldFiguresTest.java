@@ -8,7 +8,7 @@ import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Layout;
 import io.regionfs.base.model.Name;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.net.rpc.Refusal;
+import io.regionfs.net.rpc.ErrorReplies;
 import io.regionfs.proto.Request;
 import java.time.Duration;
 import java.util.List;
@@ -171,7 +171,7 @@ class OldFiguresTest extends WorstMoments {
     var _ =
         cluster.network.intercept((call, responder, next) -> {
           if (call.request().getHome().hasLoad()) {
-            responder.reply(Refusal.of(Errno.EIO, "region 0 is not here"));
+            responder.reply(ErrorReplies.of(Errno.EIO, "region 0 is not here"));
           } else {
             next.handle(call.request(), responder);
           }

@@ -1,7 +1,7 @@
 package io.regionfs.simulation;
 
 import io.regionfs.base.model.Caller;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.TransferBuffer;
@@ -36,9 +36,9 @@ final class Program {
   /** Writes the same number into each word. */
   void write(OpenFile file, long offset, int length, long number, boolean append) {
     long address = buffer().address();
-    Memory.putLong(address, number);
+    RawMemory.putLong(address, number);
     for (int done = Long.BYTES; done < length; done *= 2) {
-      Memory.copy(address, address + done, Math.min(done, length - done));
+      RawMemory.copy(address, address + done, Math.min(done, length - done));
     }
     file.write(offset, buffer(), 0, length, append);
   }
@@ -58,7 +58,7 @@ final class Program {
             throw new AssertionError("the file ends within a word, at " + (offset + count));
           }
           words[0] = new long[count / Long.BYTES];
-          Arrays.setAll(words[0], i -> Memory.getLong(address + (long) i * Long.BYTES));
+          Arrays.setAll(words[0], i -> RawMemory.getLong(address + (long) i * Long.BYTES));
         });
     return words[0];
   }

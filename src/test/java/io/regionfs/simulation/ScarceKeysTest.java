@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Name;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.proto.Request;
 import io.regionfs.simulation.SimulatedFabric.Keys;
 import java.time.Duration;
@@ -196,7 +196,7 @@ class ScarceKeysTest extends WorstMoments {
   @CsvSource({"false, false", "false, true", "true, false", "true, true"})
   void moreStripesThanKeysAreReadWithoutCalls(boolean pins, boolean peerWrites) {
     int stripes = 200;
-    cluster.device = new SimulatedFabric.Device(Atomics.GLOBAL, pins);
+    cluster.device = new SimulatedFabric.Device(AtomicCapability.GLOBAL, pins);
     begin(new Keys(32, 1 << 30, Long.MAX_VALUE), "stripe", "2x64K");
     InodeId file = makeFile(home.node(), top);
     Program writer = peerWrites ? program : new Program(home.node());

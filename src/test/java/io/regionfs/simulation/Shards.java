@@ -7,7 +7,7 @@ import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Name;
 import io.regionfs.base.model.NodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenFile;
@@ -166,7 +166,7 @@ final class Shards {
   private ReadSink checker(Shard shard, int offset, int length) {
     return (address, count) -> {
       int right = 0;
-      while (right < count && Memory.getLong(address + right) == shard.wordAt(offset + right)) {
+      while (right < count && RawMemory.getLong(address + right) == shard.wordAt(offset + right)) {
         right += 4096;
       }
       if (right < count || count != Math.min(length, shard.size - offset)) {

@@ -1,6 +1,6 @@
 package io.regionfs.simulation;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.verbs.Batch;
 import io.regionfs.net.verbs.disni.WorkRequests;
 import java.util.ArrayList;
@@ -25,14 +25,14 @@ final class SimulatedBatch implements Batch {
         return false;
       }
       if (kind == Kind.WRITE) {
-        Memory.put(address, bytes, 0, bytes.length);
+        RawMemory.put(address, bytes, 0, bytes.length);
         return true;
       }
-      Memory.get(address, bytes, 0, bytes.length);
+      RawMemory.get(address, bytes, 0, bytes.length);
       if (kind == Kind.ADD) {
-        Memory.putLong(address, Memory.getLong(address) + value);
-      } else if (kind == Kind.SWAP && Memory.getLong(address) == expected) {
-        Memory.putLong(address, value);
+        RawMemory.putLong(address, RawMemory.getLong(address) + value);
+      } else if (kind == Kind.SWAP && RawMemory.getLong(address) == expected) {
+        RawMemory.putLong(address, value);
       }
       return true;
     }
@@ -44,7 +44,7 @@ final class SimulatedBatch implements Batch {
 
     void complete() {
       if (kind != Kind.WRITE) {
-        Memory.put(local, bytes, 0, bytes.length);
+        RawMemory.put(local, bytes, 0, bytes.length);
       }
     }
   }
@@ -99,7 +99,7 @@ final class SimulatedBatch implements Batch {
         }
         byte[] bytes = new byte[length];
         if (work.kind == Kind.WRITE) {
-          Memory.get(work.local + done, bytes, 0, length);
+          RawMemory.get(work.local + done, bytes, 0, length);
         }
         int overtakable = overtakes ? pieces.size() - firstUnordered : 0;
         pieces.add(

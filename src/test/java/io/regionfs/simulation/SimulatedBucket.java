@@ -7,9 +7,9 @@ import io.regionfs.net.s3.BucketAddress;
 import io.regionfs.net.s3.BucketException;
 import io.regionfs.net.s3.BucketException.Kind;
 import io.regionfs.net.s3.Endpoint;
-import io.regionfs.net.s3.Patience;
 import io.regionfs.net.s3.ReadTarget;
 import io.regionfs.net.s3.ReadableBucket;
+import io.regionfs.net.s3.RetryPolicy;
 import io.regionfs.net.s3.StoredObject;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -74,7 +74,7 @@ public final class SimulatedBucket {
   }
 
   ReadableBucket.Clients clientsOf(SimulatedProcess process) {
-    return (address, endpoint, keys) -> new Client(this, process, address, Patience.PROBE);
+    return (address, endpoint, keys) -> new Client(this, process, address, RetryPolicy.PROBE);
   }
 
   private StoredObject object(String key) {
@@ -82,10 +82,10 @@ public final class SimulatedBucket {
   }
 
   private record Client(
-      SimulatedBucket server, SimulatedProcess process, BucketAddress address, Patience patience)
+      SimulatedBucket server, SimulatedProcess process, BucketAddress address, RetryPolicy patience)
       implements ReadableBucket {
     @Override
-    public ReadableBucket withPatience(Patience other) {
+    public ReadableBucket withPatience(RetryPolicy other) {
       return new Client(server, process, address, other);
     }
 

@@ -9,7 +9,7 @@ import io.regionfs.client.Transports;
 import io.regionfs.daemon.Operator;
 import io.regionfs.daemon.options.MountFlags;
 import io.regionfs.metadata.server.MetadataOptions;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.Fabric;
 import io.regionfs.net.verbs.lanes.LaneOptions;
 import io.regionfs.net.verbs.lanes.LanedFabric;
@@ -44,7 +44,7 @@ public final class SimulatedCluster implements AutoCloseable {
   public final Network network;
   public final Consensus consensus;
   public final SimulatedBucket bucket = new SimulatedBucket();
-  public final List<ReplicaHost> replicas = new ArrayList<>();
+  public final List<MetaReplicaHost> replicas = new ArrayList<>();
   public final List<NodeHost> nodes = new ArrayList<>();
 
   final Scheduler scheduler;
@@ -84,10 +84,10 @@ public final class SimulatedCluster implements AutoCloseable {
     network = new Network(scheduler);
     network.lanes = lanes;
     consensus = new Consensus(scheduler, network);
-    Atomics atomics = scheduler.oneOf(List.of(Atomics.values()));
-    device = new SimulatedFabric.Device(atomics, atomics != Atomics.GLOBAL);
+    AtomicCapability atomics = scheduler.oneOf(List.of(AtomicCapability.values()));
+    device = new SimulatedFabric.Device(atomics, atomics != AtomicCapability.GLOBAL);
     for (int number = 1; number <= replicaCount; number++) {
-      replicas.add(new ReplicaHost(scheduler, number, network, consensus, sharedPause));
+      replicas.add(new MetaReplicaHost(scheduler, number, network, consensus, sharedPause));
     }
     replicas.forEach(Host::start);
     own = new SimulatedProcess(scheduler, "operator");
@@ -105,7 +105,7 @@ public final class SimulatedCluster implements AutoCloseable {
   }
 
   /** Replaces the seed's choice, for the processes that start from now on. */
-  public void useAtomics(Atomics atomics) {
+  public void useAtomics(AtomicCapability atomics) {
     device = new SimulatedFabric.Device(atomics, device.worksAlone());
   }
 

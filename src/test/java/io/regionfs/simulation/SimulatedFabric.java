@@ -1,7 +1,7 @@
 package io.regionfs.simulation;
 
 import io.regionfs.net.verbs.Access;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.Connection;
 import io.regionfs.net.verbs.DeviceLimits;
 import io.regionfs.net.verbs.Fabric;
@@ -24,10 +24,10 @@ final class SimulatedFabric implements Fabric {
   /**
    * @param worksAlone whether it serves peers while its process is stopped, as a card does
    */
-  record Device(Atomics atomics, boolean worksAlone) {
+  record Device(AtomicCapability atomics, boolean worksAlone) {
     /** Whether it differs from the software device. */
     boolean isCard() {
-      return worksAlone || atomics != Atomics.GLOBAL;
+      return worksAlone || atomics != AtomicCapability.GLOBAL;
     }
   }
 

@@ -2,7 +2,7 @@ package io.regionfs.simulation;
 
 import io.micrometer.core.instrument.Timer;
 import io.regionfs.base.threads.Environment;
-import io.regionfs.client.Lifetimes;
+import io.regionfs.client.ResourceCloser;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -22,7 +22,7 @@ public final class SimulatedProcess implements Environment {
   private static final double MOST_DRIFT = 0.024;
 
   /** What the process holds of the real machine. Closed when the simulation is over. */
-  final Lifetimes lifetimes = new Lifetimes();
+  final ResourceCloser lifetimes = new ResourceCloser();
 
   final String host;
   final long startedAt;

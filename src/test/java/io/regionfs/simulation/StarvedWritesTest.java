@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.memory.ChangedBytes;
 import io.regionfs.memory.Region;
@@ -111,7 +111,7 @@ class StarvedWritesTest extends WorstMoments {
                 .home()
                 .regions()
                 .open(file, cluster.consensus.layoutOf(file), false)) {
-      Memory.putLong(page.address(), number);
+      RawMemory.putLong(page.address(), number);
       region.overwrite(0, page, 0, ChangedBytes.whole(Long.BYTES));
     }
   }

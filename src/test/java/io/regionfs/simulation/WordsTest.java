@@ -15,7 +15,7 @@ import io.regionfs.memory.WordChange;
 import io.regionfs.memory.WordCondition;
 import io.regionfs.memory.words.WordWaits;
 import io.regionfs.memory.words.WordWatches;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.testing.Seeds;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -68,8 +68,8 @@ class WordsTest extends WorstMoments {
   }
 
   @ParameterizedTest
-  @EnumSource(Atomics.class)
-  void anOperationIsOneCallToTheHome(Atomics atomics) {
+  @EnumSource(AtomicCapability.class)
+  void anOperationIsOneCallToTheHome(AtomicCapability atomics) {
     cluster.useAtomics(atomics);
     OpenFile open = openEverywhere().get(1);
     cluster.network.delayOneIn(0);

@@ -1,7 +1,7 @@
 package io.regionfs.testing;
 
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -19,7 +19,7 @@ public final class Twins {
     for (int attempt = 0; attempt < MOST_ATTEMPTS; attempt++) {
       // From Linux 6.13 on, the first change after a stat gets a time of its own.
       for (Path file : List.of(first, second, first, second)) {
-        FilesAt.setTimes(FilesAt.AT_FDCWD, file.toString(), null, modified);
+        AtSyscalls.setTimes(AtSyscalls.AT_FDCWD, file.toString(), null, modified);
       }
       if (stat(first).changed().equals(stat(second).changed())) {
         return;
@@ -29,6 +29,6 @@ public final class Twins {
   }
 
   private static FileStat stat(Path file) throws IOException {
-    return FilesAt.stat(file.toString());
+    return AtSyscalls.stat(file.toString());
   }
 }

@@ -1,8 +1,8 @@
 package io.regionfs.base.model;
 
-import static io.regionfs.base.model.ProtectedInode.EXECUTE;
-import static io.regionfs.base.model.ProtectedInode.READ;
-import static io.regionfs.base.model.ProtectedInode.WRITE;
+import static io.regionfs.base.model.InodePermissions.EXECUTE;
+import static io.regionfs.base.model.InodePermissions.READ;
+import static io.regionfs.base.model.InodePermissions.WRITE;
 
 import io.regionfs.base.model.AttributeChange.TimeChange;
 import java.util.Set;
@@ -32,10 +32,10 @@ public final class PermissionRules {
   /** Finds what is to be changed. */
   public interface Inodes {
     /** ENOENT if there is none. */
-    ProtectedInode get(InodeId inode);
+    InodePermissions get(InodeId inode);
 
     /** Null if the directory has no such name. */
-    @Nullable ProtectedInode named(InodeId directory, Name name);
+    @Nullable InodePermissions named(InodeId directory, Name name);
   }
 
   public PermissionRules(Inodes inodes, Credentials who) {
@@ -43,26 +43,26 @@ public final class PermissionRules {
     this.who = who;
   }
 
-  private FsException refusal(Errno errno, String action, ProtectedInode inode) {
+  private FsException refusal(Errno errno, String action, InodePermissions inode) {
     return new FsException(
         errno,
         "user " + Integer.toUnsignedString(who.uid()) + " may not " + action + " " + inode.inode());
   }
 
   /**
-   * @param wanted a sum of the constants of {@link ProtectedInode}
+   * @param wanted a sum of the constants of {@link InodePermissions}
    */
   public void access(InodeId inode, int wanted) {
     access(inodes.get(inode), wanted);
   }
 
-  private void access(ProtectedInode inode, int wanted) {
+  private void access(InodePermissions inode, int wanted) {
     if (!inode.permits(who, wanted)) {
       throw refusal(Errno.EACCES, wanted == READ ? "read" : "use or change", inode);
     }
   }
 
-  private void owned(ProtectedInode inode) {
+  private void owned(InodePermissions inode) {
     if (!inode.isOwnedBy(who)) {
       throw refusal(Errno.EPERM, "do what only the owner may do with", inode);
     }
@@ -74,7 +74,7 @@ public final class PermissionRules {
    * @param device of a new device: its numbers; 0 is that of a whiteout
    */
   public void add(InodeId directory, FileType type, int device) {
-    ProtectedInode parent = inodes.get(directory);
+    InodePermissions parent = inodes.get(directory);
     access(parent, WRITE | EXECUTE);
     boolean isDevice =
         type == FileType.BLOCK_DEVICE || (type == FileType.CHARACTER_DEVICE && device != 0);
@@ -92,7 +92,7 @@ public final class PermissionRules {
 
   /** What fs.protected_hardlinks demands of the inode that gets another name. */
   public void protectedHardLink(InodeId linked) {
-    ProtectedInode inode = inodes.get(linked);
+    InodePermissions inode = inodes.get(linked);
     int setGroupId = SET_GROUP_ID | GROUP_MAY_EXECUTE;
     boolean safe =
         inode.type() == FileType.FILE
@@ -106,13 +106,13 @@ public final class PermissionRules {
 
   /** unlink and rmdir. */
   public void remove(InodeId directory, Name name) {
-    ProtectedInode removed = inodes.named(directory, name);
+    InodePermissions removed = inodes.named(directory, name);
     if (removed != null) {
       remove(inodes.get(directory), removed);
     }
   }
 
-  private void remove(ProtectedInode directory, ProtectedInode removed) {
+  private void remove(InodePermissions directory, InodePermissions removed) {
     access(directory, WRITE | EXECUTE);
     if ((directory.mode() & STICKY) != 0
         && removed.uid() != who.uid()
@@ -126,14 +126,14 @@ public final class PermissionRules {
    * @param flags as of renameat2(2)
    */
   public void rename(InodeId from, Name oldName, InodeId to, Name newName, int flags) {
-    ProtectedInode moved = inodes.named(from, oldName);
-    ProtectedInode present = inodes.named(to, newName);
+    InodePermissions moved = inodes.named(from, oldName);
+    InodePermissions present = inodes.named(to, newName);
     boolean impossible = present == null ? flags == RENAME_EXCHANGE : flags == RENAME_NOREPLACE;
     if (moved == null || impossible || (present != null && isSame(moved, present))) {
       return;
     }
-    ProtectedInode source = inodes.get(from);
-    ProtectedInode target = inodes.get(to);
+    InodePermissions source = inodes.get(from);
+    InodePermissions target = inodes.get(to);
     access(source, EXECUTE);
     access(target, EXECUTE);
     remove(source, moved);
@@ -150,12 +150,12 @@ public final class PermissionRules {
     }
   }
 
-  private static boolean isSame(ProtectedInode one, ProtectedInode other) {
+  private static boolean isSame(InodePermissions one, InodePermissions other) {
     return one.inode().equals(other.inode());
   }
 
   /** The ".." of a directory changes. */
-  private void changeParent(ProtectedInode moved) {
+  private void changeParent(InodePermissions moved) {
     if (moved.type() == FileType.DIRECTORY) {
       access(moved, WRITE);
     }
@@ -163,7 +163,7 @@ public final class PermissionRules {
 
   /** chmod, chown, utimens and truncate. To remove privileges of a file needs no permission. */
   public void change(InodeId id, AttributeChange change) {
-    ProtectedInode inode = inodes.get(id);
+    InodePermissions inode = inodes.get(id);
     if (change.size() != null) {
       access(inode, WRITE);
     }
@@ -198,7 +198,7 @@ public final class PermissionRules {
   }
 
   public void setXattr(InodeId id, String name) {
-    ProtectedInode inode = inodes.get(id);
+    InodePermissions inode = inodes.get(id);
     if (name.startsWith("system.") || name.equals("security.selinux")) {
       owned(inode);
     } else if (name.startsWith("trusted.") || name.startsWith("security.")) {
@@ -212,7 +212,7 @@ public final class PermissionRules {
     }
   }
 
-  private void administered(ProtectedInode inode, String name) {
+  private void administered(InodePermissions inode, String name) {
     boolean permitted =
         name.equals("security.capability")
             ? inode.isSubjectTo(who, Credentials.SETFCAP)

@@ -108,7 +108,8 @@ public final class UserInput {
     long all = whole.getAsLong();
     long bytes = share.multiply(BigDecimal.valueOf(all)).longValue();
     if (bytes < 1) {
-      throw new IllegalArgumentException("'" + text + "' of " + Sizes.format(all) + " is nothing");
+      throw new IllegalArgumentException(
+          "'" + text + "' of " + SizeFormat.format(all) + " is nothing");
     }
     return bytes;
   }
@@ -125,7 +126,7 @@ public final class UserInput {
           "'"
               + text
               + "' would be "
-              + Sizes.format(bytes)
+              + SizeFormat.format(bytes)
               + " of memory: add a unit, as in "
               + number
               + "M or "

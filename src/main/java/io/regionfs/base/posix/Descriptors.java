@@ -98,13 +98,13 @@ public final class Descriptors {
   }
 
   private static int memoryFile() throws IOException {
-    long name = Memory.allocateText("regionfs");
+    long name = RawMemory.allocateText("regionfs");
     try {
       return (int)
-          FilesAt.checked(
+          AtSyscalls.checked(
               LibC.INSTANCE.syscall(Syscalls.MEMFD_CREATE, name, MFD_CLOEXEC, 0, 0, 0, 0));
     } finally {
-      Memory.free(name);
+      RawMemory.free(name);
     }
   }
 
@@ -120,10 +120,10 @@ public final class Descriptors {
   /** Duplicates a descriptor of another process, which takes the right to trace it. */
   public static int copyFrom(long process, int descriptor) throws IOException {
     long handle =
-        FilesAt.checked(LibC.INSTANCE.syscall(Syscalls.PIDFD_OPEN, process, 0, 0, 0, 0, 0));
+        AtSyscalls.checked(LibC.INSTANCE.syscall(Syscalls.PIDFD_OPEN, process, 0, 0, 0, 0, 0));
     try {
       long copy = LibC.INSTANCE.syscall(Syscalls.PIDFD_GETFD, handle, descriptor, 0, 0, 0, 0);
-      return (int) FilesAt.checked(copy);
+      return (int) AtSyscalls.checked(copy);
     } finally {
       LibC.INSTANCE.close((int) handle);
     }

@@ -16,7 +16,7 @@ public record DiskQuota(long mostBytes, long usedBytes, long mostInodes, long us
 
   /** Those that limit new files in a directory, as far as its filesystem tells this process. */
   public static List<DiskQuota> of(int directory) throws SystemCallException {
-    FileStat owner = FilesAt.stat(directory, "");
+    FileStat owner = AtSyscalls.stat(directory, "");
     return Stream.of(
             ask(directory, GET_OF_USER, owner.uid()), ask(directory, GET_OF_GROUP, owner.gid()))
         .flatMap(Optional::stream)
@@ -24,27 +24,27 @@ public record DiskQuota(long mostBytes, long usedBytes, long mostInodes, long us
   }
 
   private static Optional<DiskQuota> ask(int directory, long command, int id) {
-    long answer = Memory.allocate(BYTES);
+    long answer = RawMemory.allocate(BYTES);
     try {
       return LibC.INSTANCE.syscall(Syscalls.QUOTACTL_FD, directory, command, id, answer, 0, 0) == 0
           ? Optional.of(at(answer))
           : Optional.empty();
     } finally {
-      Memory.free(answer);
+      RawMemory.free(answer);
     }
   }
 
   static DiskQuota at(long address) {
     return new DiskQuota(
         limitAt(address) * BLOCK_BYTES,
-        Memory.getLong(address + 16),
+        RawMemory.getLong(address + 16),
         limitAt(address + 24),
-        Memory.getLong(address + 40));
+        RawMemory.getLong(address + 40));
   }
 
   /** The soft limit follows the hard one. */
   private static long limitAt(long address) {
-    long soft = Memory.getLong(address + Long.BYTES);
-    return soft != 0 ? soft : Memory.getLong(address);
+    long soft = RawMemory.getLong(address + Long.BYTES);
+    return soft != 0 ? soft : RawMemory.getLong(address);
   }
 }

@@ -17,7 +17,7 @@ import java.util.concurrent.atomic.AtomicLong;
 public final class DropBehind implements AutoCloseable {
   private static final int POSIX_FADV_DONTNEED = 4;
   private static final int FLAGS =
-      LibC.O_RDONLY | LibC.O_NONBLOCK | LibC.O_CLOEXEC | FilesAt.O_NOFOLLOW;
+      LibC.O_RDONLY | LibC.O_NONBLOCK | LibC.O_CLOEXEC | AtSyscalls.O_NOFOLLOW;
   private static final long STEP_BYTES = 16 << 20;
 
   /** How far behind write-back may be. Pages that are slower stay until the file is closed. */

@@ -30,12 +30,12 @@ public final class FileMarks {
 
   /** A network filesystem asks its server for this. */
   public static Filesystem filesystem(int file) throws SystemCallException {
-    long answer = Memory.allocate(STATFS_BYTES);
+    long answer = RawMemory.allocate(STATFS_BYTES);
     try {
-      FilesAt.checked(LibC.INSTANCE.fstatfs(file, answer));
-      return new Filesystem(Memory.getLong(answer), Memory.getLong(answer + STATFS_ID));
+      AtSyscalls.checked(LibC.INSTANCE.fstatfs(file, answer));
+      return new Filesystem(RawMemory.getLong(answer), RawMemory.getLong(answer + STATFS_ID));
     } finally {
-      Memory.free(answer);
+      RawMemory.free(answer);
     }
   }
 
@@ -44,35 +44,37 @@ public final class FileMarks {
    * changes when the number is used again. Empty if the filesystem has no handles.
    */
   public static String handle(int file) {
-    long handle = Memory.allocate(HANDLE + MOST_HANDLE_BYTES + 2 * Long.BYTES);
+    long handle = RawMemory.allocate(HANDLE + MOST_HANDLE_BYTES + 2 * Long.BYTES);
     try {
       long mountId = handle + HANDLE + MOST_HANDLE_BYTES;
       long emptyPath = mountId + Long.BYTES;
-      Memory.putLong(emptyPath, 0);
-      Memory.putInt(handle, MOST_HANDLE_BYTES);
+      RawMemory.putLong(emptyPath, 0);
+      RawMemory.putInt(handle, MOST_HANDLE_BYTES);
       long result =
           LibC.INSTANCE.syscall(
               Syscalls.NAME_TO_HANDLE_AT, file, emptyPath, handle, mountId, LibC.AT_EMPTY_PATH, 0);
       return result < 0
           ? ""
-          : HexFormat.of().formatHex(Memory.bytes(handle + HANDLE, Memory.getInt(handle)));
+          : HexFormat.of().formatHex(RawMemory.bytes(handle + HANDLE, RawMemory.getInt(handle)));
     } finally {
-      Memory.free(handle);
+      RawMemory.free(handle);
     }
   }
 
   /** Null if the filesystem keeps none. Source: linux/stat.h. */
   public static @Nullable Instant birthTime(int file) throws SystemCallException {
-    long answer = Memory.allocate(FileStat.BYTES + Long.BYTES);
+    long answer = RawMemory.allocate(FileStat.BYTES + Long.BYTES);
     try {
       long emptyPath = answer + FileStat.BYTES;
-      Memory.putLong(emptyPath, 0);
-      FilesAt.checked(
+      RawMemory.putLong(emptyPath, 0);
+      AtSyscalls.checked(
           LibC.INSTANCE.syscall(
               Syscalls.STATX, file, emptyPath, LibC.AT_EMPTY_PATH, STATX_BTIME, answer, 0));
-      return (Memory.getInt(answer) & STATX_BTIME) == 0 ? null : FileStat.time(answer + BIRTH_TIME);
+      return (RawMemory.getInt(answer) & STATX_BTIME) == 0
+          ? null
+          : FileStat.time(answer + BIRTH_TIME);
     } finally {
-      Memory.free(answer);
+      RawMemory.free(answer);
     }
   }
 }

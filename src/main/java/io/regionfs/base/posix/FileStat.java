@@ -38,23 +38,24 @@ public record FileStat(
   /** Reads struct statx. Source: linux/stat.h. */
   static FileStat at(long address) {
     return new FileStat(
-        Memory.getShort(address + 28) & 0xffff,
-        Memory.getInt(address + 20),
-        Memory.getInt(address + 24),
-        Memory.getLong(address + 40),
-        Memory.getLong(address + 48) * BLOCK,
-        Memory.getInt(address + 16) & 0xffffffffL,
-        Memory.getLong(address + 32),
-        ((long) Memory.getInt(address + 136) << 32) | (Memory.getInt(address + 140) & 0xffffffffL),
-        Memory.getInt(address + 128),
-        Memory.getInt(address + 132),
+        RawMemory.getShort(address + 28) & 0xffff,
+        RawMemory.getInt(address + 20),
+        RawMemory.getInt(address + 24),
+        RawMemory.getLong(address + 40),
+        RawMemory.getLong(address + 48) * BLOCK,
+        RawMemory.getInt(address + 16) & 0xffffffffL,
+        RawMemory.getLong(address + 32),
+        ((long) RawMemory.getInt(address + 136) << 32)
+            | (RawMemory.getInt(address + 140) & 0xffffffffL),
+        RawMemory.getInt(address + 128),
+        RawMemory.getInt(address + 132),
         time(address + 64),
         time(address + 112),
         time(address + 96));
   }
 
   static Instant time(long address) {
-    return Instant.ofEpochSecond(Memory.getLong(address), Memory.getInt(address + 8));
+    return Instant.ofEpochSecond(RawMemory.getLong(address), RawMemory.getInt(address + 8));
   }
 
   public int type() {

@@ -14,20 +14,20 @@ public record FilesystemStat(
 
   /** Reads struct statfs. Source: asm-generic/statfs.h. */
   public static FilesystemStat of(int descriptor) throws SystemCallException {
-    long at = Memory.allocate(BYTES);
+    long at = RawMemory.allocate(BYTES);
     try {
-      FilesAt.checked(LibC.INSTANCE.fstatfs(descriptor, at));
-      long block = Memory.getLong(at + 72);
+      AtSyscalls.checked(LibC.INSTANCE.fstatfs(descriptor, at));
+      long block = RawMemory.getLong(at + 72);
       return new FilesystemStat(
-          Memory.getLong(at + 16) * block,
-          Memory.getLong(at + 24) * block,
-          Memory.getLong(at + 32) * block,
-          Memory.getLong(at + 40),
-          Memory.getLong(at + 48),
-          (Memory.getLong(at + 80) & 1) != 0,
-          Memory.getLong(at) == FUSE_SUPER_MAGIC);
+          RawMemory.getLong(at + 16) * block,
+          RawMemory.getLong(at + 24) * block,
+          RawMemory.getLong(at + 32) * block,
+          RawMemory.getLong(at + 40),
+          RawMemory.getLong(at + 48),
+          (RawMemory.getLong(at + 80) & 1) != 0,
+          RawMemory.getLong(at) == FUSE_SUPER_MAGIC);
     } finally {
-      Memory.free(at);
+      RawMemory.free(at);
     }
   }
 }

@@ -8,7 +8,7 @@ package io.regionfs.base.posix;
 public final class KernelPage {
   /** 4, 16 or 64 KiB. Models, which mount nothing, set the property to imitate a larger page. */
   public static final int BYTES =
-      Integer.getInteger("regionfs.model.pageBytes", Memory.pageBytes());
+      Integer.getInteger("regionfs.model.pageBytes", RawMemory.pageBytes());
 
   /** A multiple of every host's page. */
   public static final int MOST_BYTES = 64 << 10;

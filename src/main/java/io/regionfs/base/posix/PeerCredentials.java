@@ -29,45 +29,45 @@ public final class PeerCredentials {
 
   /** Without capabilities. No other thread may close the socket meanwhile. */
   public static Credentials of(SocketChannel socket) throws IOException {
-    int descriptor = Memory.descriptorOf(socket);
-    long value = Memory.allocate(MOST_BYTES + Integer.BYTES);
+    int descriptor = RawMemory.descriptorOf(socket);
+    long value = RawMemory.allocate(MOST_BYTES + Integer.BYTES);
     try {
       int bytes = read(descriptor, SO_PEERGROUPS, value);
       Set<Integer> groups = new HashSet<>();
       for (int at = 0; at < bytes; at += Integer.BYTES) {
-        groups.add(Memory.getInt(value + at));
+        groups.add(RawMemory.getInt(value + at));
       }
       read(descriptor, SO_PEERCRED, value);
       return new Credentials(
-          Memory.getInt(value + UID),
-          Memory.getInt(value + GID),
+          RawMemory.getInt(value + UID),
+          RawMemory.getInt(value + GID),
           Set.copyOf(groups),
           0,
           UserNamespace.FIRST,
           true);
     } finally {
-      Memory.free(value);
+      RawMemory.free(value);
     }
   }
 
   /** The process that has connected; 0 if it is outside of this PID namespace. */
   public static int processOf(SocketChannel socket) throws IOException {
-    long value = Memory.allocate(MOST_BYTES + Integer.BYTES);
+    long value = RawMemory.allocate(MOST_BYTES + Integer.BYTES);
     try {
-      read(Memory.descriptorOf(socket), SO_PEERCRED, value);
-      return Memory.getInt(value + PID);
+      read(RawMemory.descriptorOf(socket), SO_PEERCRED, value);
+      return RawMemory.getInt(value + PID);
     } finally {
-      Memory.free(value);
+      RawMemory.free(value);
     }
   }
 
   /** Returns the length of the value. */
   private static int read(int descriptor, int option, long value) throws IOException {
     long length = value + MOST_BYTES;
-    Memory.putInt(length, MOST_BYTES);
+    RawMemory.putInt(length, MOST_BYTES);
     if (LibC.INSTANCE.getsockopt(descriptor, SOL_SOCKET, option, value, length) != 0) {
       throw new IOException("the kernel does not say who has connected");
     }
-    return Memory.getInt(length);
+    return RawMemory.getInt(length);
   }
 }

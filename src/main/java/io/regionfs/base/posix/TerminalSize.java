@@ -9,12 +9,12 @@ public final class TerminalSize {
 
   /** The width of the terminal on standard output; 0 if that is not known. */
   public static int outputColumns() {
-    long size = Memory.allocate(Long.BYTES);
+    long size = RawMemory.allocate(Long.BYTES);
     try {
       // ws_row and ws_col are the first two shorts, and all supported processors are little-endian.
-      return LibC.INSTANCE.ioctl(STDOUT, TIOCGWINSZ, size) == 0 ? Memory.getInt(size) >>> 16 : 0;
+      return LibC.INSTANCE.ioctl(STDOUT, TIOCGWINSZ, size) == 0 ? RawMemory.getInt(size) >>> 16 : 0;
     } finally {
-      Memory.free(size);
+      RawMemory.free(size);
     }
   }
 }

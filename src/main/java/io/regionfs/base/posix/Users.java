@@ -26,13 +26,13 @@ public final class Users {
   /** The number of a user; null if there is no user of this name. */
   public static synchronized @Nullable Integer numberOf(String name) {
     long entry = LibC.INSTANCE.getpwnam(name);
-    return entry == 0 ? null : Memory.getInt(entry + NUMBER);
+    return entry == 0 ? null : RawMemory.getInt(entry + NUMBER);
   }
 
   /** The name of a user; null if there is no user with this number. */
   public static synchronized @Nullable String nameOf(int uid) {
     long entry = LibC.INSTANCE.getpwuid(uid);
-    return entry == 0 ? null : text(Memory.getLong(entry));
+    return entry == 0 ? null : text(RawMemory.getLong(entry));
   }
 
   /** A user with the groups of a login; null if there is no user with this number. */
@@ -41,8 +41,8 @@ public final class Users {
     if (entry == 0) {
       return null;
     }
-    String name = text(Memory.getLong(entry));
-    int gid = Memory.getInt(entry + NUMBER + Integer.BYTES);
+    String name = text(RawMemory.getLong(entry));
+    int gid = RawMemory.getInt(entry + NUMBER + Integer.BYTES);
     int[] count = {1};
     int[] groups;
     do {
@@ -55,19 +55,19 @@ public final class Users {
   /** The number of a group; null if there is no group of this name. */
   public static synchronized @Nullable Integer numberOfGroup(String name) {
     long entry = LibC.INSTANCE.getgrnam(name);
-    return entry == 0 ? null : Memory.getInt(entry + NUMBER);
+    return entry == 0 ? null : RawMemory.getInt(entry + NUMBER);
   }
 
   /** The name of a group; null if there is no group with this number. */
   public static synchronized @Nullable String nameOfGroup(int gid) {
     long entry = LibC.INSTANCE.getgrgid(gid);
-    return entry == 0 ? null : text(Memory.getLong(entry));
+    return entry == 0 ? null : text(RawMemory.getLong(entry));
   }
 
   private static String text(long address) {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    for (long at = address; Memory.getByte(at) != 0; at++) {
-      bytes.write(Memory.getByte(at));
+    for (long at = address; RawMemory.getByte(at) != 0; at++) {
+      bytes.write(RawMemory.getByte(at));
     }
     return bytes.toString(StandardCharsets.UTF_8);
   }

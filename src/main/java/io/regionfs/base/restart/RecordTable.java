@@ -2,7 +2,7 @@ package io.regionfs.base.restart;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -145,7 +145,7 @@ final class RecordTable implements AutoCloseable {
     }
     requireKnown(get(Header.VERSION));
     for (int slot = HEADER_RECORDS; slot < chunks.length * CHUNK_RECORDS; slot++) {
-      if (Memory.getLong(address(slot)) != 0) {
+      if (RawMemory.getLong(address(slot)) != 0) {
         used.set(slot);
       }
     }
@@ -199,7 +199,7 @@ final class RecordTable implements AutoCloseable {
     long[] moved = new long[chunks.length];
     for (int i = 0; i < moved.length; i++) {
       moved[i] = start + (long) i * CHUNK_BYTES;
-      Memory.copy(chunks[i], moved[i], CHUNK_BYTES);
+      RawMemory.copy(chunks[i], moved[i], CHUNK_BYTES);
     }
     release();
     chunks = moved;
@@ -207,12 +207,12 @@ final class RecordTable implements AutoCloseable {
   }
 
   synchronized long get(Header header) {
-    return closed ? 0 : Memory.getLong(chunks[0] + (long) header.word * Long.BYTES);
+    return closed ? 0 : RawMemory.getLong(chunks[0] + (long) header.word * Long.BYTES);
   }
 
   synchronized void set(Header header, long value) {
     if (!closed) {
-      Memory.putLongVolatile(chunks[0] + (long) header.word * Long.BYTES, value);
+      RawMemory.putLongVolatile(chunks[0] + (long) header.word * Long.BYTES, value);
     }
   }
 
@@ -245,30 +245,30 @@ final class RecordTable implements AutoCloseable {
     freeFrom = slot + 1;
     long record = address(slot);
     for (int i = 0; i < fields.length; i++) {
-      Memory.putLong(record + (i + 1L) * Long.BYTES, fields[i]);
+      RawMemory.putLong(record + (i + 1L) * Long.BYTES, fields[i]);
     }
-    Memory.putLongVolatile(record, kind.number);
+    RawMemory.putLongVolatile(record, kind.number);
     return slot;
   }
 
   /** Changes one field. Fields change in the order of the calls. */
   synchronized void set(int slot, int field, long value) {
     if (slot != MISSING && !closed) {
-      Memory.putLongVolatile(address(slot) + (field + 1L) * Long.BYTES, value);
+      RawMemory.putLongVolatile(address(slot) + (field + 1L) * Long.BYTES, value);
     }
   }
 
   synchronized long get(int slot, int field) {
     return slot == MISSING || closed
         ? 0
-        : Memory.getLong(address(slot) + (field + 1L) * Long.BYTES);
+        : RawMemory.getLong(address(slot) + (field + 1L) * Long.BYTES);
   }
 
   synchronized void remove(int slot) {
     if (slot == MISSING) {
       add(Header.MISSING, -1);
     } else if (!closed) {
-      Memory.putLongVolatile(address(slot), 0);
+      RawMemory.putLongVolatile(address(slot), 0);
       used.clear(slot);
       freeFrom = Math.min(freeFrom, slot);
     }
@@ -278,7 +278,7 @@ final class RecordTable implements AutoCloseable {
   synchronized List<Integer> all(Kind kind) {
     List<Integer> slots = new ArrayList<>();
     for (int slot = used.nextSetBit(0); slot >= 0 && !closed; slot = used.nextSetBit(slot + 1)) {
-      if (Memory.getLong(address(slot)) == kind.number) {
+      if (RawMemory.getLong(address(slot)) == kind.number) {
         slots.add(slot);
       }
     }

@@ -3,7 +3,7 @@ package io.regionfs.base.restart;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.posix.KernelPage;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -92,7 +92,7 @@ public final class TwinFile implements AutoCloseable {
         }
       }
     } finally {
-      Memory.free(chunk);
+      RawMemory.free(chunk);
     }
   }
 
@@ -100,7 +100,7 @@ public final class TwinFile implements AutoCloseable {
     for (int i = 0; i < CHUNK_PAGES; i++) {
       int label = i * LABEL_BYTES;
       if (chunk.getLong(label) != 0) {
-        long bytes = Memory.addressOf(chunk) + LABELS_BYTES + (long) i * KernelPage.BYTES;
+        long bytes = RawMemory.addressOf(chunk) + LABELS_BYTES + (long) i * KernelPage.BYTES;
         reader.twin(
             new InodeId(chunk.getLong(label)),
             chunk.getLong(label + 8),
@@ -133,9 +133,9 @@ public final class TwinFile implements AutoCloseable {
    */
   public static void label(long labels, int index, long inode, long page, int zeroedFrom) {
     long label = labels + (long) index * LABEL_BYTES;
-    Memory.putLong(label + 8, page);
-    Memory.putLong(label + 16, zeroedFrom);
-    Memory.putLongVolatile(label, inode);
+    RawMemory.putLong(label + 8, page);
+    RawMemory.putLong(label + 16, zeroedFrom);
+    RawMemory.putLongVolatile(label, inode);
   }
 
   /**

@@ -2,7 +2,7 @@ package io.regionfs.base.restart;
 
 import io.regionfs.base.posix.Descriptors;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.SearchPaths;
 import io.regionfs.base.posix.Syscalls;
 import io.regionfs.base.posix.Threads;
@@ -233,10 +233,10 @@ public final class Watchdog implements AutoCloseable {
   /** Returns a descriptor of a mount that is attached nowhere; negative for users but root. */
   private static int mountControlFilesystem() {
     byte[] type = "fusectl\0".getBytes(StandardCharsets.US_ASCII);
-    long name = Memory.allocate(type.length);
-    Memory.put(name, type, 0, type.length);
+    long name = RawMemory.allocate(type.length);
+    RawMemory.put(name, type, 0, type.length);
     long context = LibC.INSTANCE.syscall(Syscalls.FSOPEN, name, CLOEXEC, 0, 0, 0, 0);
-    Memory.free(name);
+    RawMemory.free(name);
     if (context < 0) {
       return -1;
     }

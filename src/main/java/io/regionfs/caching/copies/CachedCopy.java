@@ -11,7 +11,7 @@ import io.regionfs.memory.Holes;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.TransferBuffer;
 import io.regionfs.memory.store.SpareRegion;
-import io.regionfs.memory.store.files.Pages;
+import io.regionfs.memory.store.files.TmpfsPages;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -324,7 +324,7 @@ public final class CachedCopy {
    *
    * @return false if the piece is not present, and the sink was not called
    */
-  public boolean lend(long offset, int length, TransferBuffer staging, ReadSink sink) {
+  public boolean lend(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
     CachedPiece piece = piece(pieceAt(offset));
     if (evicted || piece == null || !piece.is(State.PRESENT)) {
       return false;
@@ -340,10 +340,10 @@ public final class CachedCopy {
     for (boolean maps = isMapped(); true; maps = false) {
       try {
         if (maps) {
-          region.lent().read(offset, length, staging, ifPresent);
+          region.lent().read(offset, length, bounceBuffer, ifPresent);
         } else {
-          region.readUnmapped(offset, length, staging.address());
-          ifPresent.accept(staging.address(), length);
+          region.readUnmapped(offset, length, bounceBuffer.address());
+          ifPresent.accept(bounceBuffer.address(), length);
         }
         return lent[0];
       } catch (FsException e) {
@@ -468,7 +468,7 @@ public final class CachedCopy {
   }
 
   void free(CachedPiece piece) {
-    region.free(startOf(piece.index), startOf(piece.index) + Pages.up(piece.length()));
+    region.free(startOf(piece.index), startOf(piece.index) + TmpfsPages.up(piece.length()));
     synchronized (this) {
       piece.freed = true;
       if (piece.arrival == null) {

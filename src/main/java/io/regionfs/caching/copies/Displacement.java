@@ -8,7 +8,7 @@ import io.regionfs.base.model.HeapLimit;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.caching.copies.PieceClaim.Reason;
 import io.regionfs.memory.store.SpareRegions;
-import io.regionfs.memory.store.files.Pages;
+import io.regionfs.memory.store.files.TmpfsPages;
 import java.io.IOException;
 import java.util.List;
 import java.util.function.Predicate;
@@ -84,8 +84,8 @@ final class Displacement {
     long start = CachedCopy.startOf(index);
     int length = CachedCopy.lengthOf(file, index);
     return cached == null || cached.holes().isEmpty()
-        ? Pages.up(length)
-        : Pages.up(Math.max(1, cached.holes().dataIn(start, start + length).bytes()));
+        ? TmpfsPages.up(length)
+        : TmpfsPages.up(Math.max(1, cached.holes().dataIn(start, start + length).bytes()));
   }
 
   private boolean makeRoom(

@@ -1,7 +1,7 @@
 package io.regionfs.caching.disk;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.base.threads.Workers;
 import io.regionfs.caching.disk.DiskTroubles.Kind;
@@ -121,7 +121,7 @@ public final class DiskCache implements AutoCloseable {
       }
       Outcome outcome = reading.getNow(Outcome.UNKNOWN);
       if (outcome == Outcome.READ) {
-        Memory.copy(buffer.addressOf(part.offset), address, part.length);
+        RawMemory.copy(buffer.addressOf(part.offset), address, part.length);
       }
       return outcome;
     } finally {
@@ -132,7 +132,7 @@ public final class DiskCache implements AutoCloseable {
   private synchronized boolean readQueued(PieceKey key, Part part, long address) {
     Queued waiting = queued.get(key);
     if (waiting != null) {
-      Memory.copy(waiting.piece.addressOf(part.offset), address, part.length);
+      RawMemory.copy(waiting.piece.addressOf(part.offset), address, part.length);
     }
     return waiting != null;
   }
@@ -222,7 +222,7 @@ public final class DiskCache implements AutoCloseable {
   /** Copies a whole piece, and has it written later. Completes with whether it is on the disk. */
   public CompletableFuture<Boolean> write(PieceKey key, long address, int length, Claim claim) {
     PieceBuffer piece = new PieceBuffer(length, 0, length);
-    Memory.copy(address, piece.addressOf(0), length);
+    RawMemory.copy(address, piece.addressOf(0), length);
     if (!enqueue(key, piece)) {
       piece.close();
       return CompletableFuture.completedFuture(false);

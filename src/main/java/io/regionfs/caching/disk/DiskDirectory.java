@@ -1,11 +1,11 @@
 package io.regionfs.caching.disk;
 
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.FilesystemStat;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.base.posix.UserLabel;
 import io.regionfs.base.posix.processes.Processes;
@@ -29,7 +29,7 @@ public final class DiskDirectory implements AutoCloseable {
   static final int SUBDIRECTORIES = 256;
   static final String USAGE = "usage.regionfs";
 
-  private static final int AS_DIRECTORY = LibC.O_RDONLY | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW;
+  private static final int AS_DIRECTORY = LibC.O_RDONLY | LibC.O_DIRECTORY | AtSyscalls.O_NOFOLLOW;
   private static final String NAME = "regionfs-cache-" + UserLabel.of(Processes.ownUser()).text();
 
   /** The attribute of a piece's file that has its {@link Claim#lot}. */
@@ -60,18 +60,18 @@ public final class DiskDirectory implements AutoCloseable {
   }
 
   private static @Nullable DiskDirectory openIfThere(Path named, boolean mends) throws IOException {
-    int descriptor = open(FilesAt.AT_FDCWD, NativeText.of(below(named)), AS_DIRECTORY);
+    int descriptor = open(AtSyscalls.AT_FDCWD, RawNames.of(below(named)), AS_DIRECTORY);
     if (descriptor < 0) {
       return null;
     }
     DiskDirectory directory = new DiskDirectory(descriptor);
     try {
-      FileStat stat = FilesAt.stat(descriptor, "");
+      FileStat stat = AtSyscalls.stat(descriptor, "");
       if (stat.uid() != Processes.ownUser()) {
         throw new IOException(below(named) + " belongs to another user");
       }
       if (mends && isExposed(stat)) {
-        FilesAt.setMode(descriptor, ".", 0700);
+        AtSyscalls.setMode(descriptor, ".", 0700);
       }
       return directory;
     } catch (IOException e) {
@@ -104,15 +104,15 @@ public final class DiskDirectory implements AutoCloseable {
     }
     Path parent = Objects.requireNonNull(named.getParent());
     makeShared(parent);
-    FileStat above = FilesAt.stat(NativeText.of(parent.toRealPath()));
+    FileStat above = AtSyscalls.stat(RawNames.of(parent.toRealPath()));
     if (makeIfAbsent(named)) {
-      int descriptor = FilesAt.open(FilesAt.AT_FDCWD, NativeText.of(named), AS_DIRECTORY, 0);
+      int descriptor = AtSyscalls.open(AtSyscalls.AT_FDCWD, RawNames.of(named), AS_DIRECTORY, 0);
       try (DiskDirectory made = new DiskDirectory(descriptor)) {
         int mode = (above.mode() & 03777) | 0700;
         boolean forAll = (mode & ALL_MAY_WRITE) != 0;
         boolean forGroup = (mode & GROUP_MAY_WRITE) != 0;
         boolean asParent = forAll || (forGroup && made.joinGroup(above.gid()));
-        FilesAt.setMode(descriptor, ".", asParent ? mode : mode & ~GROUP_MAY_WRITE);
+        AtSyscalls.setMode(descriptor, ".", asParent ? mode : mode & ~GROUP_MAY_WRITE);
       }
     }
   }
@@ -120,7 +120,7 @@ public final class DiskDirectory implements AutoCloseable {
   /** Returns false if this user is no member. */
   private boolean joinGroup(int group) {
     try {
-      FilesAt.setOwner(descriptor, ".", -1, group);
+      AtSyscalls.setOwner(descriptor, ".", -1, group);
       return true;
     } catch (SystemCallException e) {
       return false;
@@ -130,7 +130,7 @@ public final class DiskDirectory implements AutoCloseable {
   /** Makes a private directory. Returns false if the name exists. */
   private static boolean makeIfAbsent(Path directory) throws SystemCallException {
     try {
-      FilesAt.makeDirectory(FilesAt.AT_FDCWD, NativeText.of(directory), 0700);
+      AtSyscalls.makeDirectory(AtSyscalls.AT_FDCWD, RawNames.of(directory), 0700);
       return true;
     } catch (SystemCallException e) {
       if (e.errno() == Errno.EEXIST.code()) {
@@ -143,7 +143,7 @@ public final class DiskDirectory implements AutoCloseable {
   /** Returns -1 if there is no such file. */
   static int open(int directory, String path, int flags) throws SystemCallException {
     try {
-      return FilesAt.open(directory, path, flags, 0);
+      return AtSyscalls.open(directory, path, flags, 0);
     } catch (SystemCallException e) {
       if (e.errno() != Errno.ENOENT.code()) {
         throw e;
@@ -163,13 +163,13 @@ public final class DiskDirectory implements AutoCloseable {
   public static Examined examine(Path named) throws IOException {
     Path nearest = nearest(below(named));
     try (DiskDirectory own = openIfThere(named, false);
-        DiskDirectory above = new DiskDirectory(FilesAt.openDirectory(NativeText.of(nearest)))) {
+        DiskDirectory above = new DiskDirectory(AtSyscalls.openDirectory(RawNames.of(nearest)))) {
       if (!Files.isWritable(nearest)) {
         throw new IOException("you may not write in " + nearest);
       }
       return new Examined(
           FilesystemStat.of((own != null ? own : above).descriptor).availableBytes(),
-          own != null && isExposed(FilesAt.stat(own.descriptor, "")) ? below(named) : null);
+          own != null && isExposed(AtSyscalls.stat(own.descriptor, "")) ? below(named) : null);
     }
   }
 
@@ -184,10 +184,10 @@ public final class DiskDirectory implements AutoCloseable {
   /** The file gets its size now, so that a count meanwhile finds it. */
   void create(String piece, int bytes) throws IOException {
     String subdirectory = subdirectory(subdirectoryOf(piece));
-    if (FilesAt.statIfThere(descriptor, subdirectory) == null) {
-      FilesAt.makeDirectory(descriptor, subdirectory, 0700);
+    if (AtSyscalls.statIfThere(descriptor, subdirectory) == null) {
+      AtSyscalls.makeDirectory(descriptor, subdirectory, 0700);
     }
-    int file = FilesAt.open(descriptor, piece, LibC.O_WRONLY | LibC.O_CREAT | LibC.O_EXCL, 0600);
+    int file = AtSyscalls.open(descriptor, piece, LibC.O_WRONLY | LibC.O_CREAT | LibC.O_EXCL, 0600);
     var _ = LibC.INSTANCE.ftruncate(file, bytes); // the write reports a failure
     LibC.INSTANCE.close(file);
   }
@@ -195,7 +195,7 @@ public final class DiskDirectory implements AutoCloseable {
   /** An attribute lies in the inode, so a search reads it without a further access to the disk. */
   void setLot(String piece, long lot) throws SystemCallException {
     try {
-      FilesAt.setXattr(
+      AtSyscalls.setXattr(
           descriptor, piece, LOT, ByteBuffer.allocate(Long.BYTES).putLong(lot).array());
     } catch (SystemCallException e) {
       if (e.errno() != Errno.EOPNOTSUPP.code()) {
@@ -207,7 +207,7 @@ public final class DiskDirectory implements AutoCloseable {
   /** Empty if the piece has none, or is gone. */
   OptionalLong lotOf(String piece) throws SystemCallException {
     try {
-      byte[] lot = FilesAt.xattr(descriptor, piece, LOT);
+      byte[] lot = AtSyscalls.xattr(descriptor, piece, LOT);
       return lot == null || lot.length != Long.BYTES
           ? OptionalLong.empty()
           : OptionalLong.of(ByteBuffer.wrap(lot).getLong());
@@ -222,7 +222,7 @@ public final class DiskDirectory implements AutoCloseable {
   /** The files in a subdirectory that carry the mark, by their paths from this directory. */
   Map<String, FileStat> pieces(int number) throws IOException {
     Map<String, FileStat> found = new TreeMap<>();
-    FileStat type = FilesAt.statIfThere(descriptor, subdirectory(number));
+    FileStat type = AtSyscalls.statIfThere(descriptor, subdirectory(number));
     int directory =
         type != null && type.isDirectory()
             ? open(descriptor, subdirectory(number), AS_DIRECTORY)
@@ -231,10 +231,10 @@ public final class DiskDirectory implements AutoCloseable {
       return found;
     }
     try {
-      for (FilesAt.Entry entry : FilesAt.list(directory)) {
+      for (AtSyscalls.Entry entry : AtSyscalls.list(directory)) {
         FileStat stat =
             PieceKey.FILE_NAME.matcher(entry.name()).matches()
-                ? FilesAt.statIfThere(directory, entry.name())
+                ? AtSyscalls.statIfThere(directory, entry.name())
                 : null;
         if (stat != null && stat.isFile()) {
           found.put(subdirectory(number) + "/" + entry.name(), stat);
@@ -254,7 +254,7 @@ public final class DiskDirectory implements AutoCloseable {
   private static void remove(int directory, String path, boolean isDirectory)
       throws SystemCallException {
     try {
-      FilesAt.remove(directory, path, isDirectory);
+      AtSyscalls.remove(directory, path, isDirectory);
     } catch (SystemCallException e) {
       if (e.errno() != Errno.ENOENT.code()
           && e.errno() != Errno.ENOTEMPTY.code()
@@ -270,7 +270,7 @@ public final class DiskDirectory implements AutoCloseable {
    * @param given the directory that the user has named, or the private one in it; it must exist
    */
   public static Cleared clear(Path given) throws IOException {
-    LibC.INSTANCE.close(FilesAt.openDirectory(NativeText.of(given)));
+    LibC.INSTANCE.close(AtSyscalls.openDirectory(RawNames.of(given)));
     Path real = given.toRealPath();
     boolean isPrivate = real.endsWith(NAME) && !Files.exists(below(real));
     return clearBelow(isPrivate ? Objects.requireNonNull(real.getParent()) : given);
@@ -290,7 +290,7 @@ public final class DiskDirectory implements AutoCloseable {
           remove(directory.descriptor, subdirectory(number), true);
         }
         directory.remove(USAGE);
-        remove(FilesAt.AT_FDCWD, NativeText.of(below(named)), true);
+        remove(AtSyscalls.AT_FDCWD, RawNames.of(below(named)), true);
       }
     }
     return new Cleared(pieces, bytes);

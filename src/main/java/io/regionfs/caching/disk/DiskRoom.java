@@ -2,8 +2,8 @@ package io.regionfs.caching.disk;
 
 import static io.regionfs.caching.disk.DiskDirectory.SUBDIRECTORIES;
 
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.caching.disk.Supply.Unit;
 import java.io.IOException;
@@ -65,7 +65,7 @@ final class DiskRoom {
   Shortage create(DiskDirectory directory, PieceKey key, String temporary, int bytes, Claim claim)
       throws IOException {
     try (Usage usage = Usage.lock(directory, boot)) {
-      FileStat old = FilesAt.statIfThere(directory.descriptor, key.file());
+      FileStat old = AtSyscalls.statIfThere(directory.descriptor, key.file());
       if (old != null) {
         usage.remove(key.file(), old.size());
       }

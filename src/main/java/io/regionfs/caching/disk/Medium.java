@@ -1,10 +1,10 @@
 package io.regionfs.caching.disk;
 
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FilesystemStat;
 import io.regionfs.base.posix.KernelPage;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.memory.MemoryInfo;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.base.posix.mounts.MountTable.Mount;
@@ -95,7 +95,8 @@ public record Medium(MountTable mounts, Path root) {
   }
 
   private static FilesystemStat figuresOf(Path directory) throws IOException {
-    int descriptor = FilesAt.open(FilesAt.AT_FDCWD, NativeText.of(directory), FilesAt.O_PATH, 0);
+    int descriptor =
+        AtSyscalls.open(AtSyscalls.AT_FDCWD, RawNames.of(directory), AtSyscalls.O_PATH, 0);
     try {
       return FilesystemStat.of(descriptor);
     } finally {

@@ -1,6 +1,6 @@
 package io.regionfs.caching.disk;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 
 /**
  * Memory for the header of a piece and the <i>chunks</i> that a range of the piece touches, aligned
@@ -24,7 +24,7 @@ public final class PieceBuffer implements AutoCloseable {
   PieceBuffer(int pieceBytes, int offset, int length) {
     this.start = offset & -CHUNK_BYTES;
     this.end = Math.min(pieceBytes, (offset + length + CHUNK_BYTES - 1) & -CHUNK_BYTES);
-    this.memory = Memory.allocate(BLOCK_BYTES + (long) bytes());
+    this.memory = RawMemory.allocate(BLOCK_BYTES + (long) bytes());
     this.header = (memory + BLOCK_BYTES - 1) & -BLOCK_BYTES;
   }
 
@@ -39,6 +39,6 @@ public final class PieceBuffer implements AutoCloseable {
 
   @Override
   public void close() {
-    Memory.free(memory);
+    RawMemory.free(memory);
   }
 }

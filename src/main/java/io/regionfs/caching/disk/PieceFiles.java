@@ -4,9 +4,9 @@ import static io.regionfs.caching.disk.PieceBuffer.BLOCK_BYTES;
 import static io.regionfs.caching.disk.PieceBuffer.CHUNK_BYTES;
 
 import io.regionfs.base.model.Errno;
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.Syscalls;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.base.threads.Environment;
@@ -60,7 +60,7 @@ public final class PieceFiles implements PieceStore {
   public Found read(PieceKey key, PieceBuffer range) throws IOException {
     try (DiskDirectory top = DiskDirectory.openIfThere(directory)) {
       String path = key.file();
-      int flags = LibC.O_RDONLY | LibC.O_NONBLOCK | FilesAt.O_NOFOLLOW;
+      int flags = LibC.O_RDONLY | LibC.O_NONBLOCK | AtSyscalls.O_NOFOLLOW;
       int file = top == null ? -1 : DiskDirectory.open(top.descriptor, path, flags);
       if (file < 0) {
         return Found.NOTHING;
@@ -69,7 +69,7 @@ public final class PieceFiles implements PieceStore {
         var _ = bypassPageCache(file);
         Found found = read(file, key, range);
         Instant due = environment.timeOfDay().minus(USE_PRECISION);
-        if (found == Found.PIECE && FilesAt.stat(file, "").modified().isBefore(due)) {
+        if (found == Found.PIECE && AtSyscalls.stat(file, "").modified().isBefore(due)) {
           noteUse(file);
         }
         return found;
@@ -83,11 +83,11 @@ public final class PieceFiles implements PieceStore {
     int first = range.start == 0 ? range.bytes() : BLOCK_BYTES;
     long got = checked(LibC.INSTANCE.pread(file, range.header, first, 0));
     if (got < BLOCK_BYTES
-        || Memory.getInt(range.header + OWN_SUM) != checksum(range.header, OWN_SUM)) {
+        || RawMemory.getInt(range.header + OWN_SUM) != checksum(range.header, OWN_SUM)) {
       return Found.DAMAGE;
     }
-    if (Memory.getLong(range.header) != MARK
-        || !Arrays.equals(key.digest(), Memory.bytes(range.header + DIGEST, SUMS - DIGEST))) {
+    if (RawMemory.getLong(range.header) != MARK
+        || !Arrays.equals(key.digest(), RawMemory.bytes(range.header + DIGEST, SUMS - DIGEST))) {
       return Found.NOTHING;
     }
     if (range.start > 0) {
@@ -97,7 +97,7 @@ public final class PieceFiles implements PieceStore {
     byte[] scratch = new byte[Math.min(CHUNK_BYTES, range.end)];
     for (int chunk = range.start; chunk < range.end; chunk += CHUNK_BYTES) {
       if (got < range.bytes()
-          || Memory.getInt(sumOf(range, chunk)) != checksum(range, chunk, scratch)) {
+          || RawMemory.getInt(sumOf(range, chunk)) != checksum(range, chunk, scratch)) {
         return Found.DAMAGE;
       }
     }
@@ -140,11 +140,11 @@ public final class PieceFiles implements PieceStore {
     if (shortage != Shortage.NONE) {
       return shortage;
     }
-    int file = FilesAt.open(top.descriptor, temporary, LibC.O_WRONLY | FilesAt.O_NOFOLLOW, 0);
+    int file = AtSyscalls.open(top.descriptor, temporary, LibC.O_WRONLY | AtSyscalls.O_NOFOLLOW, 0);
     try {
       top.setLot(temporary, claim.lot());
       write(file, key, piece);
-      FilesAt.rename(top.descriptor, temporary, top.descriptor, path, true);
+      AtSyscalls.rename(top.descriptor, temporary, top.descriptor, path, true);
       return Shortage.NONE;
     } catch (IOException e) {
       top.remove(temporary);
@@ -156,15 +156,15 @@ public final class PieceFiles implements PieceStore {
 
   private void write(int file, PieceKey key, PieceBuffer piece) throws IOException {
     long padding = piece.addressOf(piece.end);
-    Memory.fill(padding, piece.header + piece.bytes() - padding, (byte) 0);
-    Memory.fill(piece.header, BLOCK_BYTES, (byte) 0);
-    Memory.putLong(piece.header, MARK);
-    Memory.put(piece.header + DIGEST, key.digest(), 0, PieceKey.DIGEST_BYTES);
+    RawMemory.fill(padding, piece.header + piece.bytes() - padding, (byte) 0);
+    RawMemory.fill(piece.header, BLOCK_BYTES, (byte) 0);
+    RawMemory.putLong(piece.header, MARK);
+    RawMemory.put(piece.header + DIGEST, key.digest(), 0, PieceKey.DIGEST_BYTES);
     byte[] scratch = new byte[Math.min(CHUNK_BYTES, piece.end)];
     for (int chunk = 0; chunk < piece.end; chunk += CHUNK_BYTES) {
-      Memory.putInt(sumOf(piece, chunk), checksum(piece, chunk, scratch));
+      RawMemory.putInt(sumOf(piece, chunk), checksum(piece, chunk, scratch));
     }
-    Memory.putInt(piece.header + OWN_SUM, checksum(piece.header, OWN_SUM));
+    RawMemory.putInt(piece.header + OWN_SUM, checksum(piece.header, OWN_SUM));
     boolean direct = bypassPageCache(file);
     for (long done = 0; done < piece.bytes(); ) {
       done += checked(LibC.INSTANCE.pwrite(file, piece.header + done, piece.bytes() - done, done));
@@ -178,13 +178,13 @@ public final class PieceFiles implements PieceStore {
   /** A disk that has become read-only still serves its pieces. */
   private void noteUse(int file) {
     Instant now = environment.timeOfDay();
-    long times = Memory.allocate(4 * Long.BYTES);
+    long times = RawMemory.allocate(4 * Long.BYTES);
     for (long at = times; at < times + 4 * Long.BYTES; at += 2 * Long.BYTES) {
-      Memory.putLong(at, now.getEpochSecond());
-      Memory.putLong(at + Long.BYTES, now.getNano());
+      RawMemory.putLong(at, now.getEpochSecond());
+      RawMemory.putLong(at + Long.BYTES, now.getNano());
     }
     var _ = LibC.INSTANCE.futimens(file, times);
-    Memory.free(times);
+    RawMemory.free(times);
   }
 
   private static boolean bypassPageCache(int file) {
@@ -199,7 +199,7 @@ public final class PieceFiles implements PieceStore {
 
   private static long checked(long result) throws IOException {
     if (result < 0) {
-      throw FilesAt.failure();
+      throw AtSyscalls.failure();
     }
     return result;
   }
@@ -218,7 +218,7 @@ public final class PieceFiles implements PieceStore {
 
   /** Both compilers of the JVM have processor instructions for CRC-32, but not for CRC-32C. */
   private static int checksum(long address, int length, byte[] scratch) {
-    Memory.get(address, scratch, 0, length);
+    RawMemory.get(address, scratch, 0, length);
     CRC32 sum = new CRC32();
     sum.update(scratch, 0, length);
     return (int) sum.getValue();

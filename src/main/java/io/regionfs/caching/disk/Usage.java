@@ -2,10 +2,10 @@ package io.regionfs.caching.disk;
 
 import static io.regionfs.caching.disk.DiskDirectory.SUBDIRECTORIES;
 
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.caching.disk.Supply.Unit;
 import java.io.IOException;
 import java.util.Arrays;
@@ -40,11 +40,11 @@ final class Usage implements AutoCloseable {
    * @param boot differs after each boot, which may have lost changes
    */
   static Usage lock(DiskDirectory directory, long boot) throws IOException {
-    int flags = LibC.O_RDWR | LibC.O_CREAT | FilesAt.O_NOFOLLOW;
-    int file = FilesAt.open(directory.descriptor, DiskDirectory.USAGE, flags, 0600);
+    int flags = LibC.O_RDWR | LibC.O_CREAT | AtSyscalls.O_NOFOLLOW;
+    int file = AtSyscalls.open(directory.descriptor, DiskDirectory.USAGE, flags, 0600);
     Usage usage = new Usage(directory, boot, file);
     try {
-      FilesAt.checked(LibC.INSTANCE.flock(file, LOCK_EX));
+      AtSyscalls.checked(LibC.INSTANCE.flock(file, LOCK_EX));
       if (!usage.load()) {
         for (int number = 0; number < SUBDIRECTORIES; number++) {
           var _ = usage.list(number);
@@ -84,32 +84,32 @@ final class Usage implements AutoCloseable {
   }
 
   private boolean load() {
-    long memory = Memory.allocate(FILE_BYTES);
+    long memory = RawMemory.allocate(FILE_BYTES);
     try {
       boolean valid =
           LibC.INSTANCE.pread(file, memory, FILE_BYTES, 0) == FILE_BYTES
-              && Memory.getLong(memory + SUM) == boot + PieceFiles.checksum(memory, SUM);
+              && RawMemory.getLong(memory + SUM) == boot + PieceFiles.checksum(memory, SUM);
       for (int number = 0; valid && number < SUBDIRECTORIES; number++) {
-        bytes[number] = Memory.getLong(memory + (long) number * Long.BYTES);
-        pieces[number] = Memory.getInt(memory + PIECES + (long) number * Integer.BYTES);
+        bytes[number] = RawMemory.getLong(memory + (long) number * Long.BYTES);
+        pieces[number] = RawMemory.getInt(memory + PIECES + (long) number * Integer.BYTES);
       }
       return valid;
     } finally {
-      Memory.free(memory);
+      RawMemory.free(memory);
     }
   }
 
   void store() throws IOException {
-    long memory = Memory.allocate(FILE_BYTES);
+    long memory = RawMemory.allocate(FILE_BYTES);
     try {
       for (int number = 0; number < SUBDIRECTORIES; number++) {
-        Memory.putLong(memory + (long) number * Long.BYTES, bytes[number]);
-        Memory.putInt(memory + PIECES + (long) number * Integer.BYTES, pieces[number]);
+        RawMemory.putLong(memory + (long) number * Long.BYTES, bytes[number]);
+        RawMemory.putInt(memory + PIECES + (long) number * Integer.BYTES, pieces[number]);
       }
-      Memory.putLong(memory + SUM, boot + PieceFiles.checksum(memory, SUM));
-      FilesAt.checked(LibC.INSTANCE.pwrite(file, memory, FILE_BYTES, 0));
+      RawMemory.putLong(memory + SUM, boot + PieceFiles.checksum(memory, SUM));
+      AtSyscalls.checked(LibC.INSTANCE.pwrite(file, memory, FILE_BYTES, 0));
     } finally {
-      Memory.free(memory);
+      RawMemory.free(memory);
     }
   }
 

@@ -33,9 +33,10 @@ final class Acls {
   static int withinNfs4(int mode, byte[] acl) {
     try {
       List<Entry> entries = parseNfs4(ByteBuffer.wrap(acl));
-      return mode & (Rights.OWNER_BITS | granted(entries, true) << 3 | granted(entries, false));
+      return mode
+          & (CachePermissions.OWNER_BITS | granted(entries, true) << 3 | granted(entries, false));
     } catch (BufferUnderflowException e) {
-      return mode & Rights.OWNER_BITS;
+      return mode & CachePermissions.OWNER_BITS;
     }
   }
 

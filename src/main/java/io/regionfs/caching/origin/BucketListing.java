@@ -1,15 +1,15 @@
 package io.regionfs.caching.origin;
 
-import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.CountFormat;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.HeapLimit;
 import io.regionfs.base.model.Name;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.caching.origin.OriginTree.Found;
 import io.regionfs.copy.archive.Exclusions;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.net.s3.ReadableBucket;
 import io.regionfs.net.s3.StoredObject;
 import io.regionfs.proto.CacheRecord;
@@ -38,14 +38,14 @@ final class BucketListing implements OriginTree {
   /** A listing may take this part of the node's heap. Beyond it, keys are only counted. */
   private static final int HEAP_FRACTION = 4;
 
-  private static final Version NO_VERSION = new Version(0, 0, 0);
+  private static final OriginFileVersion NO_VERSION = new OriginFileVersion(0, 0, 0);
 
   private final ReadableBucket bucket;
   private final CacheRecord cache;
   private final long heapBytes;
 
   /** The names in each directory. A subdirectory has the mtime of its first key. */
-  private final Map<String, Map<String, Version>> directories = new HashMap<>();
+  private final Map<String, Map<String, OriginFileVersion>> directories = new HashMap<>();
 
   private long keys;
   private long inodes;
@@ -61,12 +61,14 @@ final class BucketListing implements OriginTree {
   }
 
   /** 62 bits of a hash of the ETag stand for the change time. */
-  static Version versionOf(StoredObject object) {
+  static OriginFileVersion versionOf(StoredObject object) {
     long hash =
         UUID.nameUUIDFromBytes(object.etag().getBytes(StandardCharsets.UTF_8))
             .getLeastSignificantBits();
-    return new Version(
-        object.size(), Messages.nanos(Messages.time(object.modified())), hash & (-1L >>> 2));
+    return new OriginFileVersion(
+        object.size(),
+        ProtoConversions.nanos(ProtoConversions.time(object.modified())),
+        hash & (-1L >>> 2));
   }
 
   @Override
@@ -75,10 +77,10 @@ final class BucketListing implements OriginTree {
     bucket.listAll(
         "",
         object -> {
-          if (isBelow(excluded, NativeText.of(object.key()))) {
+          if (isBelow(excluded, RawNames.of(object.key()))) {
             return;
           }
-          count(NativeText.of(object.key()));
+          count(RawNames.of(object.key()));
           progress.listed(keys);
           if (fits()) {
             add(object, progress);
@@ -86,7 +88,7 @@ final class BucketListing implements OriginTree {
             directories.clear();
           }
         });
-    String tooMany = "it has " + Counts.format(keys) + " objects, and ";
+    String tooMany = "it has " + CountFormat.format(keys) + " objects, and ";
     try {
       long each = (inodes * SERVICE_BYTES + nameBytes + pathBytes) / Math.max(1, keys);
       // The service may be in this process, where it would have to hold the listing too.
@@ -106,7 +108,7 @@ final class BucketListing implements OriginTree {
 
   @Override
   public void load(String path) throws IOException {
-    bucket.find(NativeText.shown(path)).ifPresent(object -> add(object, new ImportProgress()));
+    bucket.find(RawNames.shown(path)).ifPresent(object -> add(object, new ImportProgress()));
   }
 
   private static boolean isBelow(Exclusions excluded, String key) {
@@ -140,10 +142,10 @@ final class BucketListing implements OriginTree {
   }
 
   private void add(StoredObject object, ImportProgress progress) {
-    String key = NativeText.of(object.key());
+    String key = RawNames.of(object.key());
     boolean isDirectory = key.isEmpty() || key.endsWith("/");
     String path = key.endsWith("/") ? key.substring(0, key.length() - 1) : key;
-    Version version = versionOf(object);
+    OriginFileVersion version = versionOf(object);
     if (!key.isEmpty() && !Arrays.stream(path.split("/", -1)).allMatch(BucketListing::isName)) {
       progress.leftOut(shown(key), "a part of its key is empty, '.', '..', too long, or has a NUL");
     } else if (isDirectory) {
@@ -169,11 +171,14 @@ final class BucketListing implements OriginTree {
         && name.indexOf(0) < 0;
   }
 
-  private Map<String, Version> makeDirectory(String path, Version first, ImportProgress progress) {
-    Map<String, Version> names = directories.get(path);
+  private Map<String, OriginFileVersion> makeDirectory(
+      String path, OriginFileVersion first, ImportProgress progress) {
+    Map<String, OriginFileVersion> names = directories.get(path);
     if (names == null) {
-      Map<String, Version> parent = makeDirectory(OriginDirectory.parentOf(path), first, progress);
-      if (parent.put(OriginDirectory.nameOf(path), new Version(0, first.mtime(), first.mtime()))
+      Map<String, OriginFileVersion> parent =
+          makeDirectory(OriginDirectory.parentOf(path), first, progress);
+      if (parent.put(
+              OriginDirectory.nameOf(path), new OriginFileVersion(0, first.mtime(), first.mtime()))
           != null) {
         reportHidden(path, progress);
       }
@@ -194,15 +199,15 @@ final class BucketListing implements OriginTree {
 
   @Override
   public String absolute(String path) {
-    return NativeText.of(bucket.address().shown(NativeText.shown(path)));
+    return RawNames.of(bucket.address().shown(RawNames.shown(path)));
   }
 
   @Override
   public Found directory(String path) {
-    Map<String, Version> beside = namesIn(OriginDirectory.parentOf(path));
+    Map<String, OriginFileVersion> beside = namesIn(OriginDirectory.parentOf(path));
     if (path.isEmpty()) {
-      long newest = beside.values().stream().mapToLong(Version::mtime).max().orElse(0);
-      return found(true, new Version(0, newest, newest));
+      long newest = beside.values().stream().mapToLong(OriginFileVersion::mtime).max().orElse(0);
+      return found(true, new OriginFileVersion(0, newest, newest));
     }
     return found(true, beside.getOrDefault(OriginDirectory.nameOf(path), NO_VERSION));
   }
@@ -216,7 +221,7 @@ final class BucketListing implements OriginTree {
   public Map<String, Found> find(String path, List<String> names, Predicate<String> fresh) {
     Map<String, Found> all = new HashMap<>();
     for (String name : names) {
-      Version version = namesIn(path).get(name);
+      OriginFileVersion version = namesIn(path).get(name);
       if (version != null) {
         all.put(name, found(directories.containsKey(OriginDirectory.join(path, name)), version));
       }
@@ -224,14 +229,16 @@ final class BucketListing implements OriginTree {
     return all;
   }
 
-  private Map<String, Version> namesIn(String directory) {
+  private Map<String, OriginFileVersion> namesIn(String directory) {
     return directories.getOrDefault(directory, Map.of());
   }
 
-  private Found found(boolean isDirectory, Version version) {
-    int mode = (isDirectory ? 0755 : 0644) & (cache.getGuarded() ? Rights.OWNER_BITS : 0777);
-    Rights rights = new Rights(cache.getReader().getUid(), cache.getReader().getGid(), mode);
+  private Found found(boolean isDirectory, OriginFileVersion version) {
+    int mode =
+        (isDirectory ? 0755 : 0644) & (cache.getGuarded() ? CachePermissions.OWNER_BITS : 0777);
+    CachePermissions permissions =
+        new CachePermissions(cache.getReader().getUid(), cache.getReader().getGid(), mode);
     return new Found(
-        version.asStat(isDirectory ? FileStat.DIRECTORY : FileStat.FILE), rights, "", false);
+        version.asStat(isDirectory ? FileStat.DIRECTORY : FileStat.FILE), permissions, "", false);
   }
 }

@@ -3,7 +3,7 @@ package io.regionfs.caching.origin;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.base.threads.Workers;
 import io.regionfs.memory.ReadSink;
@@ -13,9 +13,9 @@ import io.regionfs.net.s3.BucketAddress;
 import io.regionfs.net.s3.BucketException;
 import io.regionfs.net.s3.BucketException.Kind;
 import io.regionfs.net.s3.Endpoint;
-import io.regionfs.net.s3.Patience;
 import io.regionfs.net.s3.ReadTarget;
 import io.regionfs.net.s3.ReadableBucket;
+import io.regionfs.net.s3.RetryPolicy;
 import io.regionfs.net.s3.StoredObject;
 import io.regionfs.proto.BucketRecord;
 import io.regionfs.proto.CacheRecord;
@@ -102,15 +102,15 @@ final class BucketOrigin implements Origin, AutoCloseable {
   }
 
   /** A host without keys does not load the SDK. */
-  private ReadableBucket clientWith(Patience patience) throws BucketException {
+  private ReadableBucket clientWith(RetryPolicy retryPolicy) throws BucketException {
     var _ = requireKeys();
-    return client().withPatience(patience);
+    return client().withPatience(retryPolicy);
   }
 
   @Override
   public void check(CacheRecord cache) {
     try {
-      clientWith(Patience.PROBE.retryingFor(SLICE)).check();
+      clientWith(RetryPolicy.PROBE.retryingFor(SLICE)).check();
       onAnswer();
     } catch (IOException e) {
       throw failure(e, Errno.ENXIO);
@@ -146,7 +146,7 @@ final class BucketOrigin implements Origin, AutoCloseable {
             address.shown(stored.key())
                 + ": the answer has no ETag, so a change could not be noticed: check the server's proxies");
       }
-      Version found = BucketListing.versionOf(stored);
+      OriginFileVersion found = BucketListing.versionOf(stored);
       boolean same =
           found.size() == file.version().size() && found.ctime() == file.version().ctime();
       if (same) {
@@ -167,14 +167,14 @@ final class BucketOrigin implements Origin, AutoCloseable {
     if (download != null) {
       return download;
     }
-    String key = NativeText.shown(file.path());
+    String key = RawNames.shown(file.path());
     IOException failed = outage;
     if (failed != null && (range.getHasty() || kindOf(failed) == Kind.UNREACHABLE)) {
       probeSoon(key);
       throw new FsException(Errno.EAGAIN, String.valueOf(failed.getMessage()), failed);
     }
     Duration silence = Duration.ofMillis(range.getSilenceMillis());
-    ReadableBucket bucket = clientWith(new Patience(silence, 1, PATIENCE));
+    ReadableBucket bucket = clientWith(new RetryPolicy(silence, 1, PATIENCE));
     download =
         downloads.begin(
             file.inode(),
@@ -194,7 +194,7 @@ final class BucketOrigin implements Origin, AutoCloseable {
   private void probeSoon(String key) {
     if (probing.compareAndSet(false, true)) {
       probes.executeUnlessClosed(() -> {
-        try (ReadableBucket.Reader first = clientWith(Patience.PROBE).reader(key, null, 0, 1)) {
+        try (ReadableBucket.Reader first = clientWith(RetryPolicy.PROBE).reader(key, null, 0, 1)) {
           first.begin(ReadTarget.of(ByteBuffer.allocate(1)));
           if (first.await(LONGEST_PROBE) != null) {
             onAnswer();

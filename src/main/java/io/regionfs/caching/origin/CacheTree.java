@@ -10,9 +10,9 @@ import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Name;
 import io.regionfs.base.threads.Environment;
-import io.regionfs.memory.Origins;
-import io.regionfs.metadata.Messages;
+import io.regionfs.memory.OriginReader;
 import io.regionfs.metadata.Metadata;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.client.MetadataClient;
 import io.regionfs.proto.CacheEntry;
 import io.regionfs.proto.CacheOptions;
@@ -80,7 +80,7 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
   }
 
   /** Has nothing that differs between two clusters which cache the same origin. */
-  static Origins.Place lastingPlaceOf(MetadataClient metadata, InodeId file) {
+  static OriginReader.Place lastingPlaceOf(MetadataClient metadata, InodeId file) {
     OriginRecord place = placeOf(metadata, file);
     InodeId top = new InodeId(place.getCache());
     CacheRecord cache = new CacheTree(metadata, top).record();
@@ -90,7 +90,7 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
             cache.getOrigin(),
             cache.hasBucket() ? cache.getBucket().getUrl() : cache.getMount().getSource(),
             Integer.toString(cache.getReader().getUid()));
-    return new Origins.Place(
+    return new OriginReader.Place(
         top,
         origin,
         text(place.getPath()),
@@ -175,7 +175,7 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
   record Present(Attributes attributes, FileIdentity identity) {
     static Present of(DirectoryEntry entry) {
       return new Present(
-          Messages.attributes(entry.getAttributes()),
+          ProtoConversions.attributes(entry.getAttributes()),
           new FileIdentity(entry.getAttributes().getIdentity()));
     }
   }
@@ -196,7 +196,7 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
 
   /**
    * The names that programs have taken from the origin's entries of a writable cache, each with the
-   * {@link Version#ctime} that it showed.
+   * {@link OriginFileVersion#ctime} that it showed.
    */
   Map<String, Long> hiddenNames(InodeId directory) {
     Map<String, Long> names = new HashMap<>();
@@ -280,7 +280,7 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
           continue;
         }
         InodeId inode = new InodeId(entry.getInode());
-        if (Messages.type(entry.getType()) == FileType.DIRECTORY) {
+        if (ProtoConversions.type(entry.getType()) == FileType.DIRECTORY) {
           Emptied below = empty(inode, writable, goOn);
           if (below == Emptied.STOPPED) {
             return below;
@@ -301,7 +301,7 @@ public record CacheTree(MetadataClient metadata, InodeId top) {
   private boolean isImported(DirectoryEntry entry) {
     return metadata
         .completed(entry)
-        .filter(whole -> isImported(Messages.attributes(whole.getAttributes())))
+        .filter(whole -> isImported(ProtoConversions.attributes(whole.getAttributes())))
         .isPresent();
   }
 

@@ -1,8 +1,8 @@
 package io.regionfs.caching.origin;
 
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.caching.origin.Fingerprints.Print;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.proto.OriginRead;
@@ -27,12 +27,12 @@ record ChangedFile(
     FileStat now = stat();
     Print print = now.isFile() ? printAt(now, now.size()) : null;
     if (print != null) {
-      prints.onChanged(path, file.version(), print, Version.of(now).ctime());
+      prints.onChanged(path, file.version(), print, OriginFileVersion.of(now).ctime());
     }
     return true;
   }
 
-  /** As {@link io.regionfs.memory.Origins#prepareGrowing}. */
+  /** As {@link io.regionfs.memory.OriginReader#prepareGrowing}. */
   boolean hasJustGrown() throws IOException {
     FileStat now = stat();
     Print before =
@@ -47,7 +47,8 @@ record ChangedFile(
   }
 
   /**
-   * As {@link io.regionfs.memory.Origins#readTolerantly}. Returns false if the bytes may differ.
+   * As {@link io.regionfs.memory.OriginReader#readTolerantly}. Returns false if the bytes may
+   * differ.
    */
   boolean read(OriginRead range, ReadSink sink) throws IOException {
     Print before = mayHaveOldBytes(stat()) ? prints.find(file.inode()) : null;
@@ -55,7 +56,7 @@ record ChangedFile(
       return false;
     }
     int length = range.getLength();
-    long bytes = Memory.allocate(Math.max(1, length));
+    long bytes = RawMemory.allocate(Math.max(1, length));
     try {
       if (RangeRead.read(descriptor, bytes, range.getOffset(), length) < length) {
         return false;
@@ -67,19 +68,19 @@ record ChangedFile(
       }
       return same;
     } finally {
-      Memory.free(bytes);
+      RawMemory.free(bytes);
     }
   }
 
   private boolean mayHaveOldBytes(FileStat now) {
-    Version old = file.version();
+    OriginFileVersion old = file.version();
     return now.isFile()
         && (now.size() > old.size()
-            || (now.size() == old.size() && Version.of(now).mtime() == old.mtime()));
+            || (now.size() == old.size() && OriginFileVersion.of(now).mtime() == old.mtime()));
   }
 
   private FileStat stat() throws IOException {
-    return FilesAt.stat(descriptor, "", true);
+    return AtSyscalls.stat(descriptor, "", true);
   }
 
   /** Null if the file is shorter. */

@@ -1,7 +1,7 @@
 package io.regionfs.caching.origin;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.ReadSink;
 
 /**
@@ -25,13 +25,13 @@ final class Destination implements ReadSink, AutoCloseable {
   @Override
   public synchronized void accept(long source, int length) {
     if (claim(length)) {
-      Memory.copy(source, address, length);
+      RawMemory.copy(source, address, length);
     }
   }
 
   synchronized void accept(byte[] source) {
     if (claim(source.length)) {
-      Memory.put(address, source, 0, source.length);
+      RawMemory.put(address, source, 0, source.length);
     }
   }
 
@@ -41,7 +41,7 @@ final class Destination implements ReadSink, AutoCloseable {
    */
   synchronized void stage(int position, byte[] source, int start, int length) {
     if (open) {
-      Memory.put(address + position, source, start, length);
+      RawMemory.put(address + position, source, start, length);
     }
   }
 
@@ -52,7 +52,7 @@ final class Destination implements ReadSink, AutoCloseable {
   /** Returns false if the staged bytes are gone. */
   synchronized boolean copyStaged(long to, int length) {
     if (open) {
-      Memory.copy(address, to, length);
+      RawMemory.copy(address, to, length);
     }
     return open;
   }

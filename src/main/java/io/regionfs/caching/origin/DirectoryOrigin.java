@@ -3,7 +3,7 @@ package io.regionfs.caching.origin;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.NodeId;
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.proto.CacheRecord;
@@ -131,7 +131,7 @@ final class DirectoryOrigin implements Origin {
 
   private ChangedFile changed(OriginDirectory origin, int open, Origin.File file)
       throws IOException {
-    if (filesystems.isFuse(FilesAt.stat(open, ""))) { // its page cache may have the old ends
+    if (filesystems.isFuse(AtSyscalls.stat(open, ""))) { // its page cache may have the old ends
       var _ = RangeRead.setDirect(open, true);
     }
     return new ChangedFile(open, origin.absolute(file.path()), file, origin.identities(), prints);

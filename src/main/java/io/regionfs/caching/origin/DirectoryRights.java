@@ -22,7 +22,7 @@ final class DirectoryRights {
   private final OriginTree origin;
 
   /** The rights that directories get at the end, by path. */
-  private final Map<String, Rights> wider = new ConcurrentHashMap<>();
+  private final Map<String, CachePermissions> wider = new ConcurrentHashMap<>();
 
   DirectoryRights(CacheTree tree, CacheRecord cache, OriginTree origin) {
     this.tree = tree;
@@ -34,13 +34,13 @@ final class DirectoryRights {
   Found examine(String path) throws IOException {
     Found found = origin.directory(path);
     return path.isEmpty() && cache.hasLimit()
-        ? found.with(within(found.rights(), Rights.of(cache.getLimit())))
+        ? found.with(within(found.rights(), CachePermissions.of(cache.getLimit())))
         : found;
   }
 
   /** What a directory of the cache becomes until {@link #widen}. */
   Found narrowed(String path, Found found, Attributes present) {
-    Rights both = within(found.rights(), Rights.of(present));
+    CachePermissions both = within(found.rights(), CachePermissions.of(present));
     if (!both.admitsSameAs(found.rights())) {
       wider.put(path, found.rights());
     }
@@ -67,14 +67,14 @@ final class DirectoryRights {
 
   private void narrow(String path, Attributes present) throws IOException {
     Found both = narrowed(path, examine(path), present);
-    if (!both.rights().admitsSameAs(Rights.of(present))) {
+    if (!both.rights().admitsSameAs(CachePermissions.of(present))) {
       follow(present.inode(), both);
     }
   }
 
   /** To be called after a complete import. Leaves a directory that has changed again. */
   void widen() throws IOException {
-    for (Map.Entry<String, Rights> due : wider.entrySet()) {
+    for (Map.Entry<String, CachePermissions> due : wider.entrySet()) {
       Found now = examine(due.getKey());
       if (now.rights().equals(due.getValue()) && tree.showsDirectory(due.getKey())) {
         follow(tree.lookup(due.getKey()).inode(), now);
@@ -86,7 +86,7 @@ final class DirectoryRights {
     var _ = tree.change(directory, List.of(found.entry("", FileType.DIRECTORY).build()));
   }
 
-  private Rights within(Rights rights, Rights limit) {
-    return rights.within(limit, cache.getReader().getUid());
+  private CachePermissions within(CachePermissions permissions, CachePermissions limit) {
+    return permissions.within(limit, cache.getReader().getUid());
   }
 }

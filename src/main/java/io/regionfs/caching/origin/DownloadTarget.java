@@ -1,7 +1,7 @@
 package io.regionfs.caching.origin;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.net.s3.ReadTarget;
 import java.nio.ByteBuffer;
@@ -31,7 +31,7 @@ final class DownloadTarget implements ReadTarget, AutoCloseable {
   DownloadTarget(int length, ReadSink sink) {
     this.length = length;
     this.direct = length > 0 && sink instanceof Destination destination ? destination : null;
-    this.buffer = direct == null ? Memory.allocate(Math.max(1, length)) : 0;
+    this.buffer = direct == null ? RawMemory.allocate(Math.max(1, length)) : 0;
   }
 
   int length() {
@@ -51,7 +51,7 @@ final class DownloadTarget implements ReadTarget, AutoCloseable {
     if (direct != null) {
       direct.stage(filled, heap.array(), start, count);
     } else {
-      Memory.put(buffer + filled, heap.array(), start, count);
+      RawMemory.put(buffer + filled, heap.array(), start, count);
     }
     chunk.position(chunk.limit());
     filled += count;
@@ -63,7 +63,7 @@ final class DownloadTarget implements ReadTarget, AutoCloseable {
     if (former == null) {
       return true;
     }
-    buffer = Memory.allocate(length);
+    buffer = RawMemory.allocate(length);
     direct = null;
     return filled == 0 || former.copyStaged(buffer, filled);
   }
@@ -81,7 +81,7 @@ final class DownloadTarget implements ReadTarget, AutoCloseable {
   @Override
   public synchronized void close() {
     if (buffer != 0) {
-      Memory.free(buffer);
+      RawMemory.free(buffer);
       buffer = 0;
     }
   }

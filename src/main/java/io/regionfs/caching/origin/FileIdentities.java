@@ -1,9 +1,9 @@
 package io.regionfs.caching.origin;
 
 import io.regionfs.base.model.FileIdentity;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileMarks;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.mounts.MountTable.Mount;
 import java.io.IOException;
@@ -17,9 +17,9 @@ import java.util.regex.Pattern;
  *
  * <p>An inode number proves something only where the filesystem keeps it for the file's life, and
  * also keeps a ctime of its own. A file that gets the number later then has a later ctime (see
- * {@link Version#untilSettled}). No system call tells whether a filesystem does both: rclone and
- * sshfs number files as they come, and images have fixed times. So only the types below are
- * believed.
+ * {@link OriginFileVersion#untilSettled}). No system call tells whether a filesystem does both:
+ * rclone and sshfs number files as they come, and images have fixed times. So only the types below
+ * are believed.
  *
  * @param immutable whether the user has promised that the origin never changes
  */
@@ -100,7 +100,7 @@ record FileIdentities(Filesystems filesystems, Images images, boolean immutable)
     } else if (name.isEmpty()) {
       return ofLocal(directory, stat, mount, kind);
     }
-    int file = FilesAt.open(directory, name, FilesAt.O_PATH | FilesAt.O_NOFOLLOW, 0);
+    int file = AtSyscalls.open(directory, name, AtSyscalls.O_PATH | AtSyscalls.O_NOFOLLOW, 0);
     try {
       return ofLocal(file, stat, mount, kind);
     } finally {
@@ -134,7 +134,7 @@ record FileIdentities(Filesystems filesystems, Images images, boolean immutable)
   }
 
   private FileIdentity ofImage(String path, FileStat stat) throws IOException {
-    return find(FilesAt.AT_FDCWD, path, stat);
+    return find(AtSyscalls.AT_FDCWD, path, stat);
   }
 
   /**
@@ -143,7 +143,7 @@ record FileIdentities(Filesystems filesystems, Images images, boolean immutable)
    */
   private static FileIdentity inOverlay(int file, FileStat stat) throws IOException {
     Instant born = FileMarks.birthTime(file);
-    return born == null || Version.isWholeSecond(born)
+    return born == null || OriginFileVersion.isWholeSecond(born)
         ? FileIdentity.NONE
         : FileIdentity.lasting(stat.inode() + " " + born);
   }

@@ -1,7 +1,7 @@
 package io.regionfs.caching.origin;
 
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.base.posix.mounts.MountTable.Mount;
@@ -30,7 +30,7 @@ final class Filesystems {
     if (!unsupportedAcls.containsKey(stat.filesystem())) {
       Set<String> lacking = new HashSet<>();
       for (String kind : List.of(Acls.POSIX, Acls.NFS4)) {
-        if (FilesAt.lacksXattr(directory, kind)) {
+        if (AtSyscalls.lacksXattr(directory, kind)) {
           lacking.add(kind);
         }
       }

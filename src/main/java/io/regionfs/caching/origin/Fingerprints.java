@@ -97,7 +97,7 @@ final class Fingerprints {
   /**
    * A read has found another version than this one. A new version that is under way keeps its own.
    */
-  synchronized void onChanged(String path, Version old, Print now, long ctime) {
+  synchronized void onChanged(String path, OriginFileVersion old, Print now, long ctime) {
     long nanos = environment.nanos();
     forerunners.values().removeIf(one -> one.untilNanos - nanos < 0);
     Forerunner known = forerunners.get(path);
@@ -117,7 +117,7 @@ final class Fingerprints {
   }
 
   /** Null unless it was taken shortly before this version was made. */
-  synchronized @Nullable Print ownForerunner(String path, Version version) {
+  synchronized @Nullable Print ownForerunner(String path, OriginFileVersion version) {
     Forerunner known = forerunners.get(path);
     long nanos = environment.nanos();
     if (known == null

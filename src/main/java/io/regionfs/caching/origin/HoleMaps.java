@@ -4,7 +4,7 @@ import io.regionfs.base.model.Block;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.FileStat;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.Holes;
 import io.regionfs.proto.OriginRead;
 import java.io.IOException;
@@ -51,8 +51,8 @@ final class HoleMaps {
       List<Hole> holes = new ArrayList<>(findLargest(file, stat.size(), most));
       holes.sort(Comparator.comparingLong(Hole::start));
       for (Hole hole : isCredible(file, stat, holes) ? holes : List.<Hole>of()) {
-        Memory.putLong(address + bytes, hole.start);
-        Memory.putLong(address + bytes + Long.BYTES, hole.end);
+        RawMemory.putLong(address + bytes, hole.start);
+        RawMemory.putLong(address + bytes + Long.BYTES, hole.end);
         bytes += BYTES_OF_A_HOLE;
       }
     }
@@ -80,12 +80,12 @@ final class HoleMaps {
   }
 
   private static boolean hasZeros(int file, long offset, int length) throws IOException {
-    long bytes = Memory.allocate(length);
+    long bytes = RawMemory.allocate(length);
     try {
       return RangeRead.read(file, bytes, offset, length) == length
-          && Arrays.equals(Memory.bytes(bytes, length), new byte[length]);
+          && Arrays.equals(RawMemory.bytes(bytes, length), new byte[length]);
     } finally {
-      Memory.free(bytes);
+      RawMemory.free(bytes);
     }
   }
 
@@ -117,7 +117,7 @@ final class HoleMaps {
 
   static Holes read(long address, int bytes) {
     long[] bounds = new long[bytes / BYTES_OF_A_HOLE * 2];
-    Arrays.setAll(bounds, i -> Memory.getLong(address + (long) i * Long.BYTES));
+    Arrays.setAll(bounds, i -> RawMemory.getLong(address + (long) i * Long.BYTES));
     return new Holes(bounds);
   }
 

@@ -1,9 +1,9 @@
 package io.regionfs.caching.origin;
 
 import io.regionfs.base.model.FileIdentity;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.base.posix.mounts.MountTable.Mount;
 import java.io.IOException;
@@ -58,7 +58,7 @@ final class Images {
     String path = read(loop, "backing_file"); // ends with " (deleted)" if it was replaced
     boolean barred =
         MountTable.now()
-            .above(Path.of(NativeText.shown(path)))
+            .above(Path.of(RawNames.shown(path)))
             .map(OriginIdentity::isBarred)
             .orElse(true);
     FileStat image = barred ? null : examine(path);
@@ -66,7 +66,7 @@ final class Images {
       return FileIdentity.NONE;
     }
     FileIdentity file = files.of(path, image);
-    Version version = Version.of(image);
+    OriginFileVersion version = OriginFileVersion.of(image);
     return file.lasts()
         ? FileIdentity.lasting(
             "%d %d %d %d %s"
@@ -91,7 +91,7 @@ final class Images {
   /** Null if the cache's user does not see it. */
   private static @Nullable FileStat examine(String path) {
     try {
-      return FilesAt.stat(FilesAt.AT_FDCWD, path, true);
+      return AtSyscalls.stat(AtSyscalls.AT_FDCWD, path, true);
     } catch (IOException e) {
       return null;
     }

@@ -2,8 +2,8 @@ package io.regionfs.caching.origin;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.model.FileType;
-import io.regionfs.base.posix.NativeText;
-import io.regionfs.metadata.Messages;
+import io.regionfs.base.posix.RawNames;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.proto.CacheEntry;
 import io.regionfs.proto.CacheImport;
 import java.util.List;
@@ -44,7 +44,7 @@ final class ImportProgress {
       state.setRemoved(state.getRemoved() + 1);
     } else if (change.getReplaces() == 0) {
       state.setAdded(state.getAdded() + 1);
-    } else if (Messages.type(change.getType()) != FileType.DIRECTORY) {
+    } else if (ProtoConversions.type(change.getType()) != FileType.DIRECTORY) {
       state.setReplaced(state.getReplaced() + 1);
     }
   }
@@ -69,7 +69,7 @@ final class ImportProgress {
     if (target != null) {
       List<String> before = Objects.requireNonNullElse(commonParent, origin);
       commonParent = List.copyOf(before.subList(0, LinkTargets.common(before, target)));
-      state.setCommonParent(NativeText.shown("/" + String.join("/", commonParent)));
+      state.setCommonParent(RawNames.shown("/" + String.join("/", commonParent)));
     }
   }
 

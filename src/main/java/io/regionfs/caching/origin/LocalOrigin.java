@@ -7,7 +7,7 @@ import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.base.threads.Workers;
-import io.regionfs.memory.Origins;
+import io.regionfs.memory.OriginReader;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.proto.CacheImport;
 import io.regionfs.proto.CacheRecord;
@@ -56,7 +56,8 @@ final class LocalOrigin implements AutoCloseable {
   LocalOrigin(Environment environment, CacheTree tree, Function<CacheRecord, Origin> origins) {
     this.environment = environment;
     this.calls =
-        new Workers(environment, "origin-read", Origins.mostReadsAtOnce(environment.processors()));
+        new Workers(
+            environment, "origin-read", OriginReader.mostReadsAtOnce(environment.processors()));
     this.imports = new Workers(environment, "origin-import", THREADS);
     this.tree = tree;
     this.origins = origins;

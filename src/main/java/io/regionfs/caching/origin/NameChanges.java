@@ -9,7 +9,7 @@ import io.regionfs.base.posix.FileStat;
 import io.regionfs.caching.origin.CacheTree.Emptied;
 import io.regionfs.caching.origin.CacheTree.Present;
 import io.regionfs.caching.origin.OriginTree.Found;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.proto.CacheEntry;
 import java.io.IOException;
 import java.time.Instant;
@@ -153,11 +153,11 @@ record NameChanges(
   /** A directory without permissions may be a closed one. A link may end elsewhere than before. */
   boolean differs(Attributes cached, Found found) {
     FileStat stat = found.stat();
-    Version version = Version.of(cached);
+    OriginFileVersion version = OriginFileVersion.of(cached);
     boolean sameTimes =
         (writable && cached.type() == FileType.DIRECTORY)
-            ? version.ctime() == Version.of(stat).ctime() // programs move the other time
-            : version.hasTimesOf(Version.of(stat));
+            ? version.ctime() == OriginFileVersion.of(stat).ctime() // programs move the other time
+            : version.hasTimesOf(OriginFileVersion.of(stat));
     boolean same =
         switch (cached.type()) {
           case FILE -> version.isOf(stat);
@@ -167,7 +167,7 @@ record NameChanges(
                   && sameTimes
                   && tree.hasTarget(cached, found.target());
         };
-    return !same || !Rights.of(cached).admitsSameAs(found.rights());
+    return !same || !CachePermissions.of(cached).admitsSameAs(found.rights());
   }
 
   /** For a name whose attributes are the same. Without a proof, its bytes are loaded again. */
@@ -186,7 +186,7 @@ record NameChanges(
   private boolean mayBeNewerThanItsDirectories(Batch batch, CacheEntry change) {
     return change.getTypeValue() != 0
         && origin.hasChangeTimes()
-        && (batch.outdated || Messages.instant(change.getCtime()).isAfter(newAfter));
+        && (batch.outdated || ProtoConversions.instant(change.getCtime()).isAfter(newAfter));
   }
 
   private static boolean isMade(CacheEntry change, Map<String, Present> names) {
@@ -196,7 +196,7 @@ record NameChanges(
 
   private void committed(CacheEntry change) {
     progress.committed(change);
-    if (change.getTypeValue() != 0 && Messages.type(change.getType()) == FileType.FILE) {
+    if (change.getTypeValue() != 0 && ProtoConversions.type(change.getType()) == FileType.FILE) {
       progress.shows(change.getSize());
     }
   }

@@ -46,12 +46,16 @@ public interface Origin {
    * @param imported not before the origin was seen to have this version
    */
   record File(
-      InodeId inode, String path, Version version, FileIdentity identity, Instant imported) {
+      InodeId inode,
+      String path,
+      OriginFileVersion version,
+      FileIdentity identity,
+      Instant imported) {
     static File of(Attributes cached, OriginRecord place) {
       return new File(
           cached.inode(),
           CacheTree.text(place.getPath()),
-          Version.of(cached),
+          OriginFileVersion.of(cached),
           new FileIdentity(place.getIdentity()),
           cached.ctime());
     }

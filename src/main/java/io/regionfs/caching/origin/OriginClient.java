@@ -10,13 +10,13 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.memory.Holes;
-import io.regionfs.memory.Origins;
+import io.regionfs.memory.OriginReader;
 import io.regionfs.metadata.ClusterNode;
 import io.regionfs.metadata.client.MetadataClient;
-import io.regionfs.net.rpc.Refusal;
+import io.regionfs.net.rpc.ErrorReplies;
 import io.regionfs.net.rpc.RpcClient;
 import io.regionfs.net.rpc.RpcException;
 import io.regionfs.net.rpc.RpcTransport;
@@ -53,7 +53,7 @@ import org.slf4j.LoggerFactory;
  * mount's timeout has passed (ETIMEDOUT). If every host says that it cannot reach the origin, the
  * call fails with ENXIO. Each failure names the origin.
  */
-public final class OriginClient implements Origins, AutoCloseable {
+public final class OriginClient implements OriginReader, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(OriginClient.class);
   private static final int MOST_BYTES_IN_A_REPLY = RpcTransport.MAX_CALL_BYTES / 2;
 
@@ -67,7 +67,7 @@ public final class OriginClient implements Origins, AutoCloseable {
   private static final Duration DISK = Duration.ofSeconds(5);
   private static final Duration QUESTION = Duration.ofSeconds(4);
 
-  private static final Reply NO_ANSWER = Refusal.of(Errno.EAGAIN, "no answer");
+  private static final Reply NO_ANSWER = ErrorReplies.of(Errno.EAGAIN, "no answer");
 
   /** Stands for a cache in the key of the connections whose calls do not wait for an origin. */
   private static final InodeId NO_CACHE = InodeId.ROOT;
@@ -202,10 +202,12 @@ public final class OriginClient implements Origins, AutoCloseable {
 
   @Override
   public void readTolerantly(InodeId file, Range range, long address, Duration waited) {
-    read(file, range, address, waited, OriginRead.newBuilder().setCached(program).setTolerant(true));
+    read(
+        file, range, address, waited, OriginRead.newBuilder().setCached(program).setTolerant(true));
   }
 
-  private void read(InodeId file, Range range, long address, Duration waited, OriginRead.Builder how) {
+  private void read(
+      InodeId file, Range range, long address, Duration waited, OriginRead.Builder how) {
     Duration limit = leftAfter(waited);
     for (int done = 0; done < range.length(); ) {
       how.setOffset(range.offset() + done).setLength(range.length() - done).setUntil(range.until());
@@ -230,13 +232,13 @@ public final class OriginClient implements Origins, AutoCloseable {
   public long identify(Attributes file, Duration waited) {
     OriginRead.Builder ask = OriginRead.newBuilder().setOpens(true).setIdentifies(true);
     ask.setLength((int) Math.min(Long.BYTES, file.size()));
-    long scratch = Memory.allocate(Long.BYTES);
+    long scratch = RawMemory.allocate(Long.BYTES);
     try (Destination destination = new Destination(scratch)) {
-      Memory.putLong(scratch, 0);
+      RawMemory.putLong(scratch, 0);
       var _ = readSome(file.inode(), ask.build(), destination, leftAfter(waited));
-      return Memory.getLong(scratch);
+      return RawMemory.getLong(scratch);
     } finally {
-      Memory.free(scratch);
+      RawMemory.free(scratch);
     }
   }
 
@@ -253,7 +255,7 @@ public final class OriginClient implements Origins, AutoCloseable {
       if (bytes.size() != length) {
         return false;
       }
-      Memory.put(address + done, bytes.toByteArray(), 0, length);
+      RawMemory.put(address + done, bytes.toByteArray(), 0, length);
     }
     return true;
   }
@@ -281,12 +283,12 @@ public final class OriginClient implements Origins, AutoCloseable {
 
   private Holes prepare(InodeId file, OriginRead.Builder how, Duration waited) {
     OriginRead first = how.setLength(1).setOpens(true).setCached(program).build();
-    long scratch = Memory.allocate(HoleMaps.answerBytes(first));
+    long scratch = RawMemory.allocate(HoleMaps.answerBytes(first));
     try (Destination destination = new Destination(scratch)) {
       int bytes = readSome(file, first, destination, leftAfter(waited));
       return HoleMaps.read(scratch + 1, bytes - 1);
     } finally {
-      Memory.free(scratch);
+      RawMemory.free(scratch);
     }
   }
 

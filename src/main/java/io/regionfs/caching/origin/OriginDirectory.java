@@ -2,14 +2,14 @@ package io.regionfs.caching.origin;
 
 import io.regionfs.base.model.Credentials;
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.base.posix.processes.ActingUser;
 import io.regionfs.caching.origin.OriginTree.Found;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.proto.CacheRecord;
 import java.io.IOException;
 import java.util.Arrays;
@@ -28,10 +28,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class OriginDirectory implements OriginTree {
   private static final int O_NOCTTY = 0400;
-  private static final int STEP = FilesAt.O_PATH | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW;
+  private static final int STEP = AtSyscalls.O_PATH | LibC.O_DIRECTORY | AtSyscalls.O_NOFOLLOW;
 
   /** Does not wait if the name has become a FIFO. */
-  private static final int TO_READ = FilesAt.O_NOFOLLOW | LibC.O_NONBLOCK | O_NOCTTY;
+  private static final int TO_READ = AtSyscalls.O_NOFOLLOW | LibC.O_NONBLOCK | O_NOCTTY;
 
   private final String top;
   private final Credentials reader;
@@ -45,8 +45,8 @@ final class OriginDirectory implements OriginTree {
   }
 
   OriginDirectory(CacheRecord cache, Filesystems filesystems, Images images) {
-    this.top = NativeText.of(cache.getOrigin());
-    this.reader = Messages.credentials(cache.getReader());
+    this.top = RawNames.of(cache.getOrigin());
+    this.reader = ProtoConversions.credentials(cache.getReader());
     this.guarded = cache.getGuarded();
     this.filesystems = filesystems;
     this.modes = new OriginModes(filesystems, reader, guarded, cache.getOptions().getWritable());
@@ -97,7 +97,8 @@ final class OriginDirectory implements OriginTree {
 
   /** The origin itself. Fails unless the user may list it. */
   FileStat statTop() throws IOException {
-    return in("", directory -> use(open(directory, "."), listed -> FilesAt.stat(listed, "", true)));
+    return in(
+        "", directory -> use(open(directory, "."), listed -> AtSyscalls.stat(listed, "", true)));
   }
 
   /** One directory as it is now. The rights to the origin itself include those on the way to it. */
@@ -107,15 +108,15 @@ final class OriginDirectory implements OriginTree {
     if (!path.isEmpty() || !guarded || found.closed()) {
       return found;
     }
-    Rights rights = found.rights();
+    CachePermissions permissions = found.rights();
     List<String> way = names(top);
     for (int depth = way.size() - 1; depth >= 0; depth--) {
       Found above =
-          in(way.subList(0, depth), at -> modes.examine(at, ".", FilesAt.stat(at, ".", true)));
-      rights = rights.within(above.rights().below(), reader.uid());
+          in(way.subList(0, depth), at -> modes.examine(at, ".", AtSyscalls.stat(at, ".", true)));
+      permissions = permissions.within(above.rights().below(), reader.uid());
     }
-    boolean restricted = found.restricted() || !rights.admitsSameAs(found.rights());
-    return new Found(found.stat(), rights, "", restricted);
+    boolean restricted = found.restricted() || !permissions.admitsSameAs(found.rights());
+    return new Found(found.stat(), permissions, "", restricted);
   }
 
   @Override
@@ -125,7 +126,8 @@ final class OriginDirectory implements OriginTree {
         directory -> {
           int listed = open(directory, ".");
           try {
-            List<String> names = FilesAt.list(listed).stream().map(FilesAt.Entry::name).toList();
+            List<String> names =
+                AtSyscalls.list(listed).stream().map(AtSyscalls.Entry::name).toList();
             return new Listing(names, () -> LibC.INSTANCE.close(listed));
           } catch (IOException | RuntimeException e) {
             LibC.INSTANCE.close(listed);
@@ -155,14 +157,15 @@ final class OriginDirectory implements OriginTree {
   }
 
   private Found find(int directory, String name, boolean fresh) throws IOException {
-    FileStat stat = FilesAt.stat(directory, name, fresh);
+    FileStat stat = AtSyscalls.stat(directory, name, fresh);
     if (stat.isFile()) {
       return modes.examine(directory, name, stat).with(identities.of(directory, name, stat));
     }
     if (!stat.isDirectory()) {
       return modes.examine(directory, name, stat);
     }
-    boolean listable = use(FilesAt.open(directory, name, STEP, 0), inner -> mayList(inner, stat));
+    boolean listable =
+        use(AtSyscalls.open(directory, name, STEP, 0), inner -> mayList(inner, stat));
     Found found = modes.examine(directory, name, stat);
     return listable ? found : found.asClosed();
   }
@@ -188,10 +191,10 @@ final class OriginDirectory implements OriginTree {
       return in(
           path.subList(0, path.size() - 1),
           directory -> {
-            FileStat stat = FilesAt.stat(directory, name);
+            FileStat stat = AtSyscalls.stat(directory, name);
             boolean link = stat.type() == FileStat.SYMLINK;
             return new LinkTargets.Step(
-                stat.isDirectory(), link ? FilesAt.readLink(directory, name) : null);
+                stat.isDirectory(), link ? AtSyscalls.readLink(directory, name) : null);
           });
     } catch (SystemCallException e) {
       return null; // a program that follows the link gets the error itself
@@ -217,7 +220,8 @@ final class OriginDirectory implements OriginTree {
               throw e;
             }
             int name =
-                FilesAt.open(directory, nameOf(path), FilesAt.O_PATH | FilesAt.O_NOFOLLOW, 0);
+                AtSyscalls.open(
+                    directory, nameOf(path), AtSyscalls.O_PATH | AtSyscalls.O_NOFOLLOW, 0);
             return use(use(name, OriginDirectory::reopenToWait), use);
           }
         });
@@ -225,8 +229,8 @@ final class OriginDirectory implements OriginTree {
 
   /** The name may have become a FIFO meanwhile, so only the inode that was examined is opened. */
   private static int reopenToWait(int name) throws IOException {
-    int flags = FilesAt.stat(name, "").isFile() ? O_NOCTTY : O_NOCTTY | LibC.O_NONBLOCK;
-    return open(FilesAt.AT_FDCWD, "/proc/self/fd/" + name, flags);
+    int flags = AtSyscalls.stat(name, "").isFile() ? O_NOCTTY : O_NOCTTY | LibC.O_NONBLOCK;
+    return open(AtSyscalls.AT_FDCWD, "/proc/self/fd/" + name, flags);
   }
 
   private static int open(int directory, String name) throws SystemCallException {
@@ -236,12 +240,12 @@ final class OriginDirectory implements OriginTree {
   /** Only the owner and root may leave the access time as it is. */
   private static int open(int directory, String name, int flags) throws SystemCallException {
     try {
-      return FilesAt.open(directory, name, flags | LibC.O_NOATIME, 0);
+      return AtSyscalls.open(directory, name, flags | LibC.O_NOATIME, 0);
     } catch (SystemCallException e) {
       if (!is(e, Errno.EPERM)) {
         throw e;
       }
-      return FilesAt.open(directory, name, flags, 0);
+      return AtSyscalls.open(directory, name, flags, 0);
     }
   }
 
@@ -251,14 +255,14 @@ final class OriginDirectory implements OriginTree {
   }
 
   private <T> T in(List<String> names, DescriptorUse<T> use) throws IOException {
-    int root = FilesAt.openDirectory("/");
+    int root = AtSyscalls.openDirectory("/");
     return use(root, opened -> ActingUser.as(reader, () -> use(descend(opened, names), use)));
   }
 
   private static int descend(int root, List<String> names) throws IOException {
-    int directory = FilesAt.open(root, ".", STEP, 0);
+    int directory = AtSyscalls.open(root, ".", STEP, 0);
     for (String name : names) {
-      directory = use(directory, parent -> FilesAt.open(parent, name, STEP, 0));
+      directory = use(directory, parent -> AtSyscalls.open(parent, name, STEP, 0));
     }
     return directory;
   }

@@ -5,7 +5,7 @@ import io.regionfs.base.posix.Capabilities;
 import io.regionfs.base.posix.FileStat;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.base.posix.processes.ActingUser;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.Caller;
 import io.regionfs.proto.OriginMount;
@@ -48,7 +48,7 @@ final class OriginIdentity {
 
   /** Describes what this host has at the origin's path. */
   OriginMount of(CacheRecord cache) throws IOException {
-    if (!ActingUser.canBe(Messages.credentials(cache.getReader()))) {
+    if (!ActingUser.canBe(ProtoConversions.credentials(cache.getReader()))) {
       throw new IOException("it is read with the permissions of another user than the mount's");
     }
     checkOutside(cache); // first, because a request to this node's own mount may be waiting

@@ -2,8 +2,8 @@ package io.regionfs.caching.origin;
 
 import io.regionfs.base.model.Credentials;
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.base.posix.processes.ActingUser;
@@ -31,8 +31,8 @@ record OriginModes(Filesystems filesystems, Credentials reader, boolean guarded,
   Found examine(int directory, String name, FileStat stat) throws IOException {
     int owner = reader.uid() == 0 ? stat.uid() : reader.uid();
     if (stat.type() == FileStat.SYMLINK) {
-      Rights all = new Rights(owner, stat.gid(), 0777);
-      return new Found(stat, all, FilesAt.readLink(directory, name), false);
+      CachePermissions all = new CachePermissions(owner, stat.gid(), 0777);
+      return new Found(stat, all, AtSyscalls.readLink(directory, name), false);
     }
     // If the server cannot be asked about other users, they lose everything, whatever an ACL says.
     boolean onlyOwner =
@@ -43,17 +43,21 @@ record OriginModes(Filesystems filesystems, Credentials reader, boolean guarded,
     int shown = onlyOwner ? plain : withinAcl(directory, name, stat);
     int mode =
         onlyOwner
-            ? plain & Rights.OWNER_BITS
+            ? plain & CachePermissions.OWNER_BITS
             : guarded ? withinServer(directory, name, stat, shown) : shown;
     boolean refused = guarded && owner != reader.uid() && !admitsOwner(directory, name, stat);
     boolean restricted = refused || mode != shown;
     if (owner != stat.uid()) {
-      mode = (mode & ~Rights.OWNER_BITS) | ofReader(directory, name, stat, shown != plain) << 6;
+      mode =
+          (mode & ~CachePermissions.OWNER_BITS)
+              | ofReader(directory, name, stat, shown != plain) << 6;
       mode |= writable ? plain & WRITE << 6 : 0; // the reader owns the copy
     }
-    Rights rights = new Rights(refused ? reader.uid() : owner, stat.gid(), mode);
+    CachePermissions permissions =
+        new CachePermissions(refused ? reader.uid() : owner, stat.gid(), mode);
     boolean takesFiles = writable && stat.isDirectory();
-    return new Found(stat, takesFiles ? rights.writableByOwner() : rights, "", restricted);
+    return new Found(
+        stat, takesFiles ? permissions.writableByOwner() : permissions, "", restricted);
   }
 
   /**
@@ -72,7 +76,7 @@ record OriginModes(Filesystems filesystems, Credentials reader, boolean guarded,
     }
     for (int bit = EXECUTE; bit <= READ; bit <<= 1) {
       if ((doubtful & bit) != 0) {
-        int errno = FilesAt.access(directory, name, bit);
+        int errno = AtSyscalls.access(directory, name, bit);
         if (errno == 0) {
           bits |= bit;
         } else if (errno == Errno.EACCES.code() || bit == WRITE) {
@@ -86,7 +90,7 @@ record OriginModes(Filesystems filesystems, Credentials reader, boolean guarded,
   /** The file's mode, without what its ACL denies. */
   private int withinAcl(int directory, String name, FileStat stat) throws IOException {
     int mode = stat.mode() & 0777;
-    if ((mode & ~Rights.OWNER_BITS) == 0) {
+    if ((mode & ~CachePermissions.OWNER_BITS) == 0) {
       return mode;
     }
     try {
@@ -101,14 +105,14 @@ record OriginModes(Filesystems filesystems, Credentials reader, boolean guarded,
         throw e;
       }
       // rclone answers EIO for its files, and says only of directories that it has no ACLs.
-      boolean hasNone = filesystems.isFuse(stat) && FilesAt.lacksXattr(directory, Acls.POSIX);
-      return hasNone ? mode : mode & Rights.OWNER_BITS;
+      boolean hasNone = filesystems.isFuse(stat) && AtSyscalls.lacksXattr(directory, Acls.POSIX);
+      return hasNone ? mode : mode & CachePermissions.OWNER_BITS;
     }
   }
 
   private byte @Nullable [] acl(int directory, String name, FileStat stat, String kind)
       throws SystemCallException {
-    return filesystems.mayHaveAcl(stat, kind) ? FilesAt.xattr(directory, name, kind) : null;
+    return filesystems.mayHaveAcl(stat, kind) ? AtSyscalls.xattr(directory, name, kind) : null;
   }
 
   /**
@@ -116,12 +120,12 @@ record OriginModes(Filesystems filesystems, Credentials reader, boolean guarded,
    * Examples are FUSE without allow_other, Kerberos, and ACLs that NFSv3 does not show.
    */
   private int withinServer(int directory, String name, FileStat stat, int mode) throws IOException {
-    if ((mode & ~Rights.OWNER_BITS) == 0 || !filesystems.serverDecides(stat)) {
+    if ((mode & ~CachePermissions.OWNER_BITS) == 0 || !filesystems.serverDecides(stat)) {
       return mode;
     }
-    int file = FilesAt.open(directory, name, FilesAt.O_PATH | FilesAt.O_NOFOLLOW, 0);
+    int file = AtSyscalls.open(directory, name, AtSyscalls.O_PATH | AtSyscalls.O_NOFOLLOW, 0);
     try {
-      return (mode & Rights.OWNER_BITS)
+      return (mode & CachePermissions.OWNER_BITS)
           | granted(file, Credentials.of(STRANGER, stat.gid()), mode >> 3 & 7) << 3
           | granted(file, Credentials.of(STRANGER, STRANGER), mode & 7);
     } finally {
@@ -135,7 +139,7 @@ record OriginModes(Filesystems filesystems, Credentials reader, boolean guarded,
       return true;
     }
     int bits = stat.mode() >> 6 & 7;
-    int file = FilesAt.open(directory, name, FilesAt.O_PATH | FilesAt.O_NOFOLLOW, 0);
+    int file = AtSyscalls.open(directory, name, AtSyscalls.O_PATH | AtSyscalls.O_NOFOLLOW, 0);
     try {
       return granted(file, Credentials.of(stat.uid(), stat.gid()), bits) == bits;
     } finally {
@@ -157,6 +161,6 @@ record OriginModes(Filesystems filesystems, Credentials reader, boolean guarded,
   }
 
   private static int granted(int file, int bit) {
-    return bit != 0 && FilesAt.mayAccess(file, bit) ? bit : 0;
+    return bit != 0 && AtSyscalls.mayAccess(file, bit) ? bit : 0;
   }
 }

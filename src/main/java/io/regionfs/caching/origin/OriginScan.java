@@ -4,7 +4,7 @@ import io.regionfs.base.model.Attributes;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.Name;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.caching.origin.CacheTree.Present;
 import io.regionfs.caching.origin.OriginTree.Found;
@@ -40,7 +40,7 @@ final class OriginScan {
   private final Set<String> barred =
       MountTable.now().mounts().stream()
           .filter(OriginIdentity::isBarred)
-          .map(mount -> NativeText.of(mount.mountPoint().toString()))
+          .map(mount -> RawNames.of(mount.mountPoint().toString()))
           .collect(Collectors.toSet());
 
   OriginScan(CacheRecord cache, OriginTree origin, ImportProgress progress) {
@@ -91,7 +91,7 @@ final class OriginScan {
     List<String> admitted = names.stream().filter(name -> admitOrReport(directory, name)).toList();
     find(directory, admitted, any -> true, new ArrayList<>())
         .forEach((name, found) -> {
-          if (!Objects.equals(hidden.get(name), Version.of(found.stat()).ctime())
+          if (!Objects.equals(hidden.get(name), OriginFileVersion.of(found.stat()).ctime())
               && !isFetched(present.get(name), found.stat())) {
             progress.hiddenChange(origin.shown(OriginDirectory.join(directory, name)));
           }

@@ -8,12 +8,12 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.base.threads.Workers;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.metadata.client.MetadataClient;
-import io.regionfs.net.rpc.Refusal;
+import io.regionfs.net.rpc.ErrorReplies;
 import io.regionfs.net.rpc.RpcHandler;
 import io.regionfs.net.rpc.RpcResponder;
 import io.regionfs.proto.BucketRecord;
@@ -55,7 +55,7 @@ public final class OriginService implements RpcHandler, AutoCloseable {
   private static final int LOOKUP_THREADS = 8;
   private static final Duration PROBE = Duration.ofSeconds(2);
   private static final Duration ADDING = Duration.ofSeconds(15);
-  private static final Reply NO_ANSWER = Refusal.of(Errno.EAGAIN, "it does not answer");
+  private static final Reply NO_ANSWER = ErrorReplies.of(Errno.EAGAIN, "it does not answer");
 
   private final Environment environment;
   private final NodeId self;
@@ -188,8 +188,8 @@ public final class OriginService implements RpcHandler, AutoCloseable {
   }
 
   private CacheLimit limitOf(InodeId directory) {
-    Rights rights = Rights.of(changes.attributes(directory));
-    int mode = rights.mode();
+    CachePermissions permissions = CachePermissions.of(changes.attributes(directory));
+    int mode = permissions.mode();
     try {
       mode =
           Acls.withinPosix(
@@ -199,7 +199,11 @@ public final class OriginService implements RpcHandler, AutoCloseable {
         throw e;
       }
     }
-    return CacheLimit.newBuilder().setUid(rights.uid()).setGid(rights.gid()).setMode(mode).build();
+    return CacheLimit.newBuilder()
+        .setUid(permissions.uid())
+        .setGid(permissions.gid())
+        .setMode(mode)
+        .build();
   }
 
   Fingerprints prints() {
@@ -215,7 +219,7 @@ public final class OriginService implements RpcHandler, AutoCloseable {
   public void handle(Request request, RpcResponder responder) {
     if (request.getReadOnly()
         && (request.getOrigin().hasRefresh() || request.getOrigin().hasSample())) {
-      responder.reply(Refusal.of(Errno.EROFS, "this host is a read-only host of the cluster"));
+      responder.reply(ErrorReplies.of(Errno.EROFS, "this host is a read-only host of the cluster"));
       return;
     }
     CompletableFuture.completedFuture(request.getOrigin())
@@ -227,13 +231,13 @@ public final class OriginService implements RpcHandler, AutoCloseable {
   private static Reply refusal(Throwable failure) {
     Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
     if (cause instanceof FsException refused) {
-      return Refusal.of(refused.errno(), refused.detail());
+      return ErrorReplies.of(refused.errno(), refused.detail());
     }
     if (cause instanceof RejectedExecutionException) {
       return NO_ANSWER;
     }
     LOG.error("A call about an origin failed", cause);
-    return Refusal.of(Errno.EIO, String.valueOf(cause));
+    return ErrorReplies.of(Errno.EIO, String.valueOf(cause));
   }
 
   private CompletableFuture<Reply> answer(OriginCall call) {
@@ -246,7 +250,7 @@ public final class OriginService implements RpcHandler, AutoCloseable {
           CompletableFuture.completedFuture(
               samples.offer(inode, call.getSample())
                   ? Reply.getDefaultInstance()
-                  : Refusal.of(Errno.ESTALE, "another version was read first"));
+                  : ErrorReplies.of(Errno.ESTALE, "another version was read first"));
       case FINGERPRINT -> CompletableFuture.completedFuture(printOf(inode, call.getFingerprint()));
       case LOGIN -> {
         buckets.onLogin(call.getLogin());
@@ -254,7 +258,9 @@ public final class OriginService implements RpcHandler, AutoCloseable {
       }
       case HAS_DISK ->
           CompletableFuture.completedFuture(
-              hasDisk ? Reply.getDefaultInstance() : Refusal.of(Errno.ENODATA, "no disk cache"));
+              hasDisk
+                  ? Reply.getDefaultInstance()
+                  : ErrorReplies.of(Errno.ENODATA, "no disk cache"));
       case CALL_NOT_SET -> throw new FsException(Errno.EINVAL, "unknown call about an origin");
     };
   }
@@ -265,10 +271,10 @@ public final class OriginService implements RpcHandler, AutoCloseable {
       OriginRecord place = CacheTree.placeOf(cached, inode);
       CacheRecord cache = new CacheTree(cached, new InodeId(place.getCache())).record();
       String path = new OriginDirectory(cache).absolute(CacheTree.text(place.getPath()));
-      print = prints.ownForerunner(path, Version.of(cached.attributes(inode)));
+      print = prints.ownForerunner(path, OriginFileVersion.of(cached.attributes(inode)));
     }
     if (print == null) {
-      return Refusal.of(Errno.ENODATA, "this host has not read the file");
+      return ErrorReplies.of(Errno.ENODATA, "this host has not read the file");
     }
     OriginFingerprint.Builder found =
         OriginFingerprint.newBuilder()
@@ -289,7 +295,7 @@ public final class OriginService implements RpcHandler, AutoCloseable {
     Reply.Builder reply = Reply.newBuilder();
     ReadSink intoReply =
         (address, length) ->
-            reply.setValue(UnsafeByteOperations.unsafeWrap(Memory.bytes(address, length)));
+            reply.setValue(UnsafeByteOperations.unsafeWrap(RawMemory.bytes(address, length)));
     return read(file, range, intoReply).thenApply(done -> reply.build());
   }
 

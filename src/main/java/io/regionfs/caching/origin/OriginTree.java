@@ -3,8 +3,8 @@ package io.regionfs.caching.origin;
 import io.regionfs.base.model.FileIdentity;
 import io.regionfs.base.model.FileType;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.NativeText;
-import io.regionfs.metadata.Messages;
+import io.regionfs.base.posix.RawNames;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.proto.CacheEntry;
 import java.io.IOException;
 import java.util.List;
@@ -29,21 +29,22 @@ interface OriginTree {
    */
   record Found(
       FileStat stat,
-      Rights rights,
+      CachePermissions rights,
       String target,
       boolean restricted,
       boolean closed,
       FileIdentity identity) {
-    Found(FileStat stat, Rights rights, String target, boolean restricted) {
+    Found(FileStat stat, CachePermissions rights, String target, boolean restricted) {
       this(stat, rights, target, restricted, false, FileIdentity.NONE);
     }
 
     /** The same directory, which nobody can use because its names are not known. */
     Found asClosed() {
-      return new Found(stat, new Rights(rights.uid(), rights.gid(), 0), "", false, true, identity);
+      return new Found(
+          stat, new CachePermissions(rights.uid(), rights.gid(), 0), "", false, true, identity);
     }
 
-    Found with(Rights other) {
+    Found with(CachePermissions other) {
       return new Found(stat, other, target, restricted, closed, identity);
     }
 
@@ -54,13 +55,13 @@ interface OriginTree {
     CacheEntry.Builder entry(String name, FileType type) {
       return CacheEntry.newBuilder()
           .setName(CacheTree.bytes(name))
-          .setType(Messages.type(type))
+          .setType(ProtoConversions.type(type))
           .setMode(rights.mode())
           .setUid(rights.uid())
           .setGid(rights.gid())
           .setClosed(closed)
-          .setMtime(Messages.time(stat.modified()))
-          .setCtime(Messages.time(stat.changed()));
+          .setMtime(ProtoConversions.time(stat.modified()))
+          .setCtime(ProtoConversions.time(stat.changed()));
     }
   }
 
@@ -98,7 +99,7 @@ interface OriginTree {
 
   /** The same for messages. */
   default String shown(String path) {
-    return NativeText.shown(absolute(path));
+    return RawNames.shown(absolute(path));
   }
 
   Found directory(String path) throws IOException;

@@ -2,10 +2,10 @@ package io.regionfs.caching.origin;
 
 import io.regionfs.base.model.Attributes;
 import io.regionfs.base.model.FileIdentity;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.proto.OriginRead;
 import java.io.IOException;
@@ -22,7 +22,7 @@ final class RangeRead implements AutoCloseable {
   private static final int SAMPLE_BYTES = (16 << 10) - 1;
 
   private final Origin.File wanted;
-  private final Version version;
+  private final OriginFileVersion version;
   private final FileIdentities identities;
   private final long offset;
   private final int length;
@@ -40,7 +40,7 @@ final class RangeRead implements AutoCloseable {
     this.offset = range.getOffset();
     this.length = range.getLength();
     this.mostHoles = HoleMaps.mostHoles(range);
-    this.memory = Memory.allocate(HoleMaps.answerBytes(range) + 2L * BLOCK_BYTES);
+    this.memory = RawMemory.allocate(HoleMaps.answerBytes(range) + 2L * BLOCK_BYTES);
     this.buffer = wholeBlocks(memory);
   }
 
@@ -66,9 +66,9 @@ final class RangeRead implements AutoCloseable {
    * @param prints whether the caller wants a fingerprint
    */
   boolean from(int file, boolean sampled, boolean prints) throws IOException {
-    FileStat before = FilesAt.stat(file, "");
+    FileStat before = AtSyscalls.stat(file, "");
     if (!version.isOf(before)) { // cached attributes of a network filesystem may be older
-      before = FilesAt.stat(file, "", true);
+      before = AtSyscalls.stat(file, "", true);
     }
     if (!version.isOf(before)) {
       return false;
@@ -96,7 +96,7 @@ final class RangeRead implements AutoCloseable {
       }
     }
     holeBytes = HoleMaps.write(file, before, mostHoles, buffer + length);
-    if (!version.isOf(FilesAt.stat(file, "", true))) {
+    if (!version.isOf(AtSyscalls.stat(file, "", true))) {
       return false;
     }
     if (done < length) {
@@ -113,9 +113,9 @@ final class RangeRead implements AutoCloseable {
     return true;
   }
 
-  /** As {@link io.regionfs.memory.Origins#identify}. Returns false for another version. */
+  /** As {@link io.regionfs.memory.OriginReader#identify}. Returns false for another version. */
   boolean identify(int file, Samples.OfFile earlier, ReadSink sink) throws IOException {
-    FileStat now = FilesAt.stat(file, "", true);
+    FileStat now = AtSyscalls.stat(file, "", true);
     if (!version.isOf(now) || !wanted.mayBe(identities.of(file, "", now))) {
       return false;
     }
@@ -127,7 +127,7 @@ final class RangeRead implements AutoCloseable {
         return false;
       }
     }
-    Memory.putLong(buffer, ends.getAsLong());
+    RawMemory.putLong(buffer, ends.getAsLong());
     sink.accept(buffer, Math.min(length, Long.BYTES));
     return true;
   }
@@ -187,14 +187,14 @@ final class RangeRead implements AutoCloseable {
    */
   static OptionalLong sampleAt(int file, long size, boolean exact) throws IOException {
     int end = (int) Math.min(size, SAMPLE_BYTES);
-    long head = Memory.allocate(2L * end + 1);
+    long head = RawMemory.allocate(2L * end + 1);
     try {
       boolean fits =
           read(file, head, 0, end) == end
               && read(file, head + end, size - end, exact ? end + 1 : end) == end;
       return fits ? OptionalLong.of(checksum(head, head + end, end)) : OptionalLong.empty();
     } finally {
-      Memory.free(head);
+      RawMemory.free(head);
     }
   }
 
@@ -204,7 +204,7 @@ final class RangeRead implements AutoCloseable {
 
   private static long checksum(long address, int length) {
     CRC32C sum = new CRC32C();
-    sum.update(Memory.bytes(address, length));
+    sum.update(RawMemory.bytes(address, length));
     return sum.getValue();
   }
 
@@ -214,7 +214,7 @@ final class RangeRead implements AutoCloseable {
     for (long got = 1; got > 0 && done < bytes; done += got) {
       got = LibC.INSTANCE.pread(file, address + done, bytes - done, from + done);
       if (got < 0) {
-        throw FilesAt.failure();
+        throw AtSyscalls.failure();
       }
     }
     return done;
@@ -250,6 +250,6 @@ final class RangeRead implements AutoCloseable {
 
   @Override
   public void close() {
-    Memory.free(memory);
+    RawMemory.free(memory);
   }
 }

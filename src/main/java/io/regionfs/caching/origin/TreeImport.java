@@ -11,7 +11,7 @@ import io.regionfs.base.threads.Environment;
 import io.regionfs.caching.origin.CacheTree.Present;
 import io.regionfs.caching.origin.NameChanges.Batch;
 import io.regionfs.caching.origin.OriginTree.Found;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.proto.CacheImport;
 import io.regionfs.proto.CacheRecord;
 import java.io.IOException;
@@ -76,7 +76,7 @@ final class TreeImport {
     this.directories = new DirectoryRights(tree, cache, origin);
     this.scan = new OriginScan(cache, origin, progress);
     boolean writable = cache.getOptions().getWritable();
-    Instant newAfter = environment.timeOfDay().minus(Version.CLOCK_SKEW);
+    Instant newAfter = environment.timeOfDay().minus(OriginFileVersion.CLOCK_SKEW);
     this.changes = new NameChanges(tree, origin, directories, progress, writable, newAfter);
   }
 
@@ -281,7 +281,7 @@ final class TreeImport {
   private void record(CacheImport all) {
     CacheRecord.Builder next = cache.toBuilder().setFiles(all.getFiles()).setBytes(all.getBytes());
     if (all.getFailed() == 0) {
-      tree.update(next.setRefreshed(Messages.time(environment.timeOfDay())).build());
+      tree.update(next.setRefreshed(ProtoConversions.time(environment.timeOfDay())).build());
     } else if (!cache.hasRefreshed()) {
       tree.update(next.build());
     }

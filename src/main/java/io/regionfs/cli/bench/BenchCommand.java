@@ -1,6 +1,6 @@
 package io.regionfs.cli.bench;
 
-import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.CountFormat;
 import io.regionfs.base.model.UserInput;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.options.WrongUsage;
@@ -8,7 +8,7 @@ import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.Reporters;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.admin.Json;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.jobs.Reporter;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -104,7 +104,7 @@ public final class BenchCommand implements Callable<Integer> {
         measureDirectory(load, command.getOut());
       }
     } catch (IOException e) {
-      throw new CommandException(directory + ": " + Directories.reason(e), e);
+      throw new CommandException(directory + ": " + DefaultDirectories.reason(e), e);
     } finally {
       command.getOut().flush();
     }
@@ -142,7 +142,7 @@ public final class BenchCommand implements Callable<Integer> {
     if (report.failures() > 0) {
       throw new CommandException(
           "the check of "
-              + Counts.of(report.failures(), "host")
+              + CountFormat.of(report.failures(), "host")
               + " has failed: 'regionfs status --verbose' has the hosts' ids, and what is wrong");
     }
   }

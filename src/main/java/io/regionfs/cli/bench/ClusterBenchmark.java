@@ -1,17 +1,17 @@
 package io.regionfs.cli.bench;
 
-import io.regionfs.base.posix.FilesAt;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.AtSyscalls;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.cli.bench.DirectoryBenchmark.Load;
 import io.regionfs.cli.bench.DirectoryBenchmark.Step;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.CommandHints;
 import io.regionfs.daemon.admin.ControlCommand;
 import io.regionfs.daemon.admin.HostMessages;
 import io.regionfs.daemon.admin.HostMessages.Host;
 import io.regionfs.daemon.admin.Platform;
-import io.regionfs.daemon.admin.Program;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.metadata.Metadata;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -58,7 +58,7 @@ final class ClusterBenchmark {
     if (usable == 0) {
       throw new CommandException(
           "no other host can take a file: see "
-              + Program.command("host", "list", directory.node().mountPoint()));
+              + CommandHints.command("host", "list", directory.node().mountPoint()));
     }
     Duration stepTime = Collections.max(List.of(SHORTEST_STEP, load.stepTime().dividedBy(usable)));
     List<ClusterReport.Peer> peers = new ArrayList<>();
@@ -109,7 +109,7 @@ final class ClusterBenchmark {
       }
       return new ClusterReport.Peer(host.id(), steps, verified, null, null);
     } catch (IOException e) {
-      return ClusterReport.Peer.ofFailed(host.id(), Directories.reason(e));
+      return ClusterReport.Peer.ofFailed(host.id(), DefaultDirectories.reason(e));
     }
   }
 
@@ -118,15 +118,15 @@ final class ClusterBenchmark {
     try {
       return DirectoryBenchmark.in(directory.path(), share);
     } catch (IOException e) {
-      throw new CommandException(directory.path() + ": " + Directories.reason(e), e);
+      throw new CommandException(directory.path() + ": " + DefaultDirectories.reason(e), e);
     }
   }
 
   private static void placeOnlyAt(Host host, Path files) throws IOException {
-    String path = NativeText.of(files.toString());
+    String path = RawNames.of(files.toString());
     for (String inherited : List.of(Metadata.STRIPE, Metadata.SEALED)) {
       if (MountedPath.attribute(files, inherited) != null) {
-        FilesAt.removeXattr(FilesAt.AT_FDCWD, path, "user." + inherited);
+        AtSyscalls.removeXattr(AtSyscalls.AT_FDCWD, path, "user." + inherited);
       }
     }
     set(path, Metadata.REPLICAS, "1");
@@ -134,7 +134,7 @@ final class ClusterBenchmark {
   }
 
   private static void set(String path, String attribute, String value) throws IOException {
-    FilesAt.setXattr(
-        FilesAt.AT_FDCWD, path, "user." + attribute, value.getBytes(StandardCharsets.UTF_8));
+    AtSyscalls.setXattr(
+        AtSyscalls.AT_FDCWD, path, "user." + attribute, value.getBytes(StandardCharsets.UTF_8));
   }
 }

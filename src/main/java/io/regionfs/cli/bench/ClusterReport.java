@@ -1,9 +1,9 @@
 package io.regionfs.cli.bench;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.cli.bench.DirectoryBenchmark.Figures;
-import io.regionfs.cli.output.Screen;
+import io.regionfs.cli.output.OutputWidth;
 import io.regionfs.cli.output.Table;
 import io.regionfs.daemon.admin.Platform;
 import java.io.IOException;
@@ -73,14 +73,14 @@ record ClusterReport(Platform platform, List<String> card, long threads, List<Pe
         platform.version(), platform.java(), platform.compiler());
     out.printf(
         "kernel: Linux %s, %s, requests by %s%n",
-        platform.kernel(), Counts.of(platform.processors(), "processor"), platform.requests());
+        platform.kernel(), CountFormat.of(platform.processors(), "processor"), platform.requests());
     out.println("device: " + device());
     if (!card.isEmpty()) {
       out.println("card:   " + String.join(", ", card));
     }
     out.printf(
         "%n%s, O_DIRECT. Rates for 1 MiB; times for 4 KiB, as median (99 %%).%n",
-        Counts.of(threads, "thread"));
+        CountFormat.of(threads, "thread"));
     Table table =
         new Table(
             Stream.of("host", "write MiB/s", "read MiB/s", "read µs", "write µs", "verified")
@@ -103,10 +103,10 @@ record ClusterReport(Platform platform, List<String> card, long threads, List<Pe
             rate(steps.get(1)),
             latency(steps.get(2)),
             latency(steps.get(3)),
-            Sizes.format(host.verifiedBytes));
+            SizeFormat.format(host.verifiedBytes));
       }
     }
-    table.lines(Screen.PIPE).forEach(out::println);
+    table.lines(OutputWidth.PIPE).forEach(out::println);
     notes.forEach(out::println);
   }
 

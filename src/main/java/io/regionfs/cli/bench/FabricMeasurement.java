@@ -1,7 +1,7 @@
 package io.regionfs.cli.bench;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.base.model.SocketName;
+import io.regionfs.base.model.SocketAddressText;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.net.verbs.Access;
@@ -65,7 +65,8 @@ final class FabricMeasurement implements AutoCloseable {
 
     @Override
     public String toString() {
-      return String.format(Locale.ROOT, "%s/%x/%x/%x", SocketName.of(peer), address, key, length);
+      return String.format(
+          Locale.ROOT, "%s/%x/%x/%x", SocketAddressText.of(peer), address, key, length);
     }
   }
 

@@ -1,13 +1,13 @@
 package io.regionfs.cli.cache;
 
-import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.CountFormat;
 import io.regionfs.base.posix.TerminalText;
 import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.options.BucketOptions;
 import io.regionfs.daemon.admin.CacheMessages;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.admin.Program;
+import io.regionfs.daemon.admin.CommandHints;
 import io.regionfs.net.s3.AccessKeys;
 import io.regionfs.net.s3.BucketAddress;
 import java.io.IOException;
@@ -87,7 +87,7 @@ record CacheAdd(
       warn(
           "%s out of %s, and %s%s"
               .formatted(
-                  Counts.of(done.linksOut(), "symbolic link leads", "symbolic links lead"),
+                  CountFormat.of(done.linksOut(), "symbolic link leads", "symbolic links lead"),
                   origin,
                   keeps ? "the targets are not cached" : "the cache lacks the targets",
                   cure));
@@ -104,8 +104,8 @@ record CacheAdd(
         .formatted(
             directory.resolve(whole.relativize(origin)),
             importer.ownsCluster()
-                ? Program.command("run", "--cache", directory + "=" + whole)
-                : Program.command("cache", "add", whole, directory));
+                ? CommandHints.command("run", "--cache", directory + "=" + whole)
+                : CommandHints.command("cache", "add", whole, directory));
   }
 
   private int addBucket(BucketAddress address, BucketOptions options) throws IOException {

@@ -1,7 +1,7 @@
 package io.regionfs.cli.cache;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.base.model.UserInput;
 import io.regionfs.base.posix.Users;
 import io.regionfs.caching.disk.DiskDirectory;
@@ -222,16 +222,19 @@ public final class CacheCommand implements Runnable {
         out.println("  writable   programs may make and change files here");
       }
       out.println(
-          "  files      " + Counts.format(cache.files()) + " with " + Sizes.format(cache.bytes()));
-      out.println("  in memory  " + Sizes.format(cache.cachedBytes()));
+          "  files      "
+              + CountFormat.format(cache.files())
+              + " with "
+              + SizeFormat.format(cache.bytes()));
+      out.println("  in memory  " + SizeFormat.format(cache.cachedBytes()));
       if (cache.diskBytes() + cache.diskReadBytes() > 0) {
-        out.println("  on disk    " + Sizes.format(cache.diskBytes()));
-        out.println("  from disk  " + Sizes.format(cache.diskReadBytes()));
+        out.println("  on disk    " + SizeFormat.format(cache.diskBytes()));
+        out.println("  from disk  " + SizeFormat.format(cache.diskReadBytes()));
       }
-      out.println("  loaded     " + Sizes.format(cache.loadedBytes()) + " from the origin");
+      out.println("  loaded     " + SizeFormat.format(cache.loadedBytes()) + " from the origin");
       String share = opens == 0 ? "" : " (" + 100 * cache.hits() / opens + " %)";
-      out.println("  hits       " + Counts.format(cache.hits()) + share);
-      out.println("  misses     " + Counts.format(cache.misses()));
+      out.println("  hits       " + CountFormat.format(cache.hits()) + share);
+      out.println("  misses     " + CountFormat.format(cache.misses()));
       out.println("  state      " + state(cache));
       if (cache.state().equals("unreachable")) {
         cache
@@ -312,7 +315,7 @@ public final class CacheCommand implements Runnable {
             out.println(
                 cleared.pieces() == 0
                     ? "you have no disk cache in " + directory
-                    : "removed " + Sizes.format(cleared.bytes()) + " from " + directory));
+                    : "removed " + SizeFormat.format(cleared.bytes()) + " from " + directory));
     return ExitCodes.DONE;
   }
 

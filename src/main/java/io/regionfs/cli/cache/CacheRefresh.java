@@ -1,7 +1,7 @@
 package io.regionfs.cli.cache;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.base.threads.Backoff;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.output.ExitCodes;
@@ -30,7 +30,7 @@ record CacheRefresh(Importer importer, MountedPath top) {
     done.remarks().forEach(err::println);
     long untold = done.leftOut() + done.failed() - done.remarks().size();
     if (untold > 0) {
-      err.println("and " + Counts.format(untold) + " more");
+      err.println("and " + CountFormat.format(untold) + " more");
     }
     if (done.restricted() != null && !changes && CacheDirectory.admitsOtherUsers(top.path())) {
       err.println(
@@ -54,9 +54,9 @@ record CacheRefresh(Importer importer, MountedPath top) {
     String changed =
         "; %s added, %s replaced, %s removed"
             .formatted(
-                Counts.format(done.added()),
-                Counts.format(done.replaced()),
-                Counts.format(done.removed()));
+                CountFormat.format(done.added()),
+                CountFormat.format(done.replaced()),
+                CountFormat.format(done.removed()));
     importer.result().accept(done, changes ? shown + changed : shown);
     if (done.failed() > 0) {
       throw new CommandException(
@@ -75,10 +75,10 @@ record CacheRefresh(Importer importer, MountedPath top) {
         ("warning: the cache hides the origin's changes to %s that a program had opened for"
                 + " writing, locked, changed or removed. To get the new version, copy it from the"
                 + " origin with 'cp -a':")
-            .formatted(Counts.files(hidden.count())));
+            .formatted(CountFormat.files(hidden.count())));
     hidden.paths().forEach(path -> err.println("  " + path));
     if (hidden.count() > hidden.paths().size()) {
-      err.println("  and " + Counts.format(hidden.count() - hidden.paths().size()) + " more");
+      err.println("  and " + CountFormat.format(hidden.count() - hidden.paths().size()) + " more");
     }
   }
 
@@ -95,12 +95,12 @@ record CacheRefresh(Importer importer, MountedPath top) {
 
   private static String found(CacheMessages.Import state) {
     return state.files() == 0 && state.listed() != null
-        ? Counts.format(state.listed()) + " keys listed"
+        ? CountFormat.format(state.listed()) + " keys listed"
         : amount(state) + " found";
   }
 
   private static String amount(CacheMessages.Import state) {
-    return Counts.files(state.files()) + " with " + Sizes.format(state.bytes());
+    return CountFormat.files(state.files()) + " with " + SizeFormat.format(state.bytes());
   }
 
   CacheMessages.Import await() {

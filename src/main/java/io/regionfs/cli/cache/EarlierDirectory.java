@@ -1,14 +1,14 @@
 package io.regionfs.cli.cache;
 
 import io.regionfs.base.model.NewNamesPage;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.copy.archive.ArchivedFile;
-import io.regionfs.copy.archive.Audience;
-import io.regionfs.copy.archive.Caches;
+import io.regionfs.copy.archive.CacheCopyRules;
+import io.regionfs.copy.archive.EffectiveAccess;
 import io.regionfs.copy.archive.RemovalList;
 import io.regionfs.copy.archive.SavedFile;
 import java.io.IOException;
@@ -26,22 +26,22 @@ final class EarlierDirectory {
 
   /** To be made before the directory changes. */
   EarlierDirectory(String path) throws SystemCallException {
-    int mode = FilesAt.stat(path).mode() & ~FileStat.TYPE;
+    int mode = AtSyscalls.stat(path).mode() & ~FileStat.TYPE;
     boolean isClosed = (mode & OWNER_LISTS) != OWNER_LISTS;
     if (isClosed) {
-      FilesAt.setMode(FilesAt.AT_FDCWD, path, mode | OWNER_LISTS);
+      AtSyscalls.setMode(AtSyscalls.AT_FDCWD, path, mode | OWNER_LISTS);
     }
     try {
       described = describe(path).withMode(mode);
     } finally {
       if (isClosed) {
-        FilesAt.setMode(FilesAt.AT_FDCWD, path, mode);
+        AtSyscalls.setMode(AtSyscalls.AT_FDCWD, path, mode);
       }
     }
   }
 
   private static ArchivedFile describe(String path) throws SystemCallException {
-    int directory = FilesAt.openDirectory(path);
+    int directory = AtSyscalls.openDirectory(path);
     try (SavedFile file = SavedFile.open(directory, "", false)) {
       return file.described();
     } finally {
@@ -51,7 +51,7 @@ final class EarlierDirectory {
 
   /** To be called before the entries are moved into the cache's directory. */
   void hideNamesIn(String cached) throws SystemCallException {
-    Caches.hide(FilesAt.AT_FDCWD, cached, Caches.hiddenBy(described.xattrs()));
+    CacheCopyRules.hide(AtSyscalls.AT_FDCWD, cached, CacheCopyRules.hiddenBy(described.xattrs()));
   }
 
   /**
@@ -59,13 +59,13 @@ final class EarlierDirectory {
    *
    * @param reach the users whom the cache's directory may admit at most
    */
-  void giveRightsTo(String cached, Audience reach) throws IOException {
-    if (Caches.hiddenBy(described.xattrs()).contains(NewNamesPage.OWN_RIGHTS)) {
-      Instant modified = FilesAt.stat(cached).modified();
+  void giveRightsTo(String cached, EffectiveAccess reach) throws IOException {
+    if (CacheCopyRules.hiddenBy(described.xattrs()).contains(NewNamesPage.OWN_RIGHTS)) {
+      Instant modified = AtSyscalls.stat(cached).modified();
       ArchivedFile rights = described.withContents(0, List.of(), modified);
-      List<String> failures = Caches.setAttributes(rights, reach, cached);
+      List<String> failures = CacheCopyRules.setAttributes(rights, reach, cached);
       if (!failures.isEmpty()) {
-        throw new IOException(NativeText.shown(cached) + ": " + failures.getFirst());
+        throw new IOException(RawNames.shown(cached) + ": " + failures.getFirst());
       }
     }
   }

@@ -1,16 +1,16 @@
 package io.regionfs.cli.cache;
 
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SameBytes;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.base.posix.TerminalText;
 import io.regionfs.cli.lookup.MountedPath;
-import io.regionfs.copy.archive.Audience;
-import io.regionfs.copy.archive.Caches;
+import io.regionfs.copy.archive.CacheCopyRules;
 import io.regionfs.copy.archive.ChangeTimes;
+import io.regionfs.copy.archive.EffectiveAccess;
 import io.regionfs.copy.archive.RemovalList;
 import io.regionfs.daemon.admin.CommandException;
 import java.io.IOException;
@@ -26,7 +26,7 @@ import java.util.Optional;
  * What a directory has before it becomes a writable cache, such as the new files of an earlier job
  * after a stage-in. Only an empty directory can become a cache. So they wait in a private directory
  * beside it during the import, and are then put on top of the origin's files. They admit no further
- * users there, by the rule of {@link Audience}. Paths are {@link NativeText}.
+ * users there, by the rule of {@link EffectiveAccess}. Paths are {@link RawNames}.
  */
 record EarlierFiles(String directory, String waiting, EarlierDirectory top, PrintWriter err) {
   private static final int OWNER = 0700;
@@ -37,27 +37,27 @@ record EarlierFiles(String directory, String waiting, EarlierDirectory top, Prin
       return Optional.empty();
     }
     Path real = MountedPath.ofDirectory(given).path();
-    String directory = NativeText.of(real);
-    if (FilesAt.stat(directory + "/..").filesystem() != FilesAt.stat(directory).filesystem()
-        || Caches.isOfOrigin(FilesAt.AT_FDCWD, directory)
+    String directory = RawNames.of(real);
+    if (AtSyscalls.stat(directory + "/..").filesystem() != AtSyscalls.stat(directory).filesystem()
+        || CacheCopyRules.isOfOrigin(AtSyscalls.AT_FDCWD, directory)
         || names(directory).isEmpty()) {
       return Optional.empty();
     }
     String beside = directory + ".before-cache";
-    String waiting = beside + Caches.freeSuffix(FilesAt.AT_FDCWD, beside);
+    String waiting = beside + CacheCopyRules.freeSuffix(AtSyscalls.AT_FDCWD, beside);
     EarlierFiles files = new EarlierFiles(directory, waiting, new EarlierDirectory(directory), err);
     try {
-      FilesAt.makeDirectory(FilesAt.AT_FDCWD, waiting, OWNER);
+      AtSyscalls.makeDirectory(AtSyscalls.AT_FDCWD, waiting, OWNER);
       for (String name : names(directory)) {
         move(directory + "/" + name, waiting + "/" + name);
       }
     } catch (SystemCallException e) {
-      if (FilesAt.statIfThere(FilesAt.AT_FDCWD, waiting) != null) {
+      if (AtSyscalls.statIfThere(AtSyscalls.AT_FDCWD, waiting) != null) {
         files.moveBack();
       }
       throw new CommandException(
           "%s was not added, as its files cannot wait in %s during the import: %s: give an empty directory"
-              .formatted(given, NativeText.shown(waiting), e.getMessage()),
+              .formatted(given, RawNames.shown(waiting), e.getMessage()),
           e);
     }
     return Optional.of(files);
@@ -67,17 +67,21 @@ record EarlierFiles(String directory, String waiting, EarlierDirectory top, Prin
   void moveBack() {
     List<String> moved = new ArrayList<>();
     try {
-      merge(top, waiting, directory, Audience.EVERYBODY, moved); // the cache is as closed as it was
-      if (Caches.isOfOrigin(FilesAt.AT_FDCWD, directory)) {
-        top.giveRightsTo(directory, Audience.EVERYBODY);
+      merge(
+          top,
+          waiting,
+          directory,
+          EffectiveAccess.EVERYBODY,
+          moved); // the cache is as closed as it was
+      if (CacheCopyRules.isOfOrigin(AtSyscalls.AT_FDCWD, directory)) {
+        top.giveRightsTo(directory, EffectiveAccess.EVERYBODY);
       }
       addAllBelow(moved);
     } catch (IOException e) {
       throw new CommandException(
           TerminalText.escape(
               "earlier files of %s are left in %s: %s: move them back"
-                  .formatted(
-                      NativeText.shown(directory), NativeText.shown(waiting), e.getMessage())),
+                  .formatted(RawNames.shown(directory), RawNames.shown(waiting), e.getMessage())),
           e);
     }
     orderChangeTimes(moved);
@@ -85,14 +89,14 @@ record EarlierFiles(String directory, String waiting, EarlierDirectory top, Prin
 
   /** The origin lacks the moved directories, so their lists have nothing to hide in a cache. */
   private void addAllBelow(List<String> paths) throws IOException {
-    boolean isCache = Caches.isOfOrigin(FilesAt.AT_FDCWD, directory);
+    boolean isCache = CacheCopyRules.isOfOrigin(AtSyscalls.AT_FDCWD, directory);
     for (int next = 0; next < paths.size(); next++) {
       String path = paths.get(next);
       List<String> entries = ownEntries(path);
       if (isCache && entries.stream().anyMatch(RemovalList::hasItsName)) {
-        Instant modified = FilesAt.stat(path).modified();
-        RemovalList.removeFrom(FilesAt.AT_FDCWD, path);
-        FilesAt.setTimes(FilesAt.AT_FDCWD, path, null, modified);
+        Instant modified = AtSyscalls.stat(path).modified();
+        RemovalList.removeFrom(AtSyscalls.AT_FDCWD, path);
+        AtSyscalls.setTimes(AtSyscalls.AT_FDCWD, path, null, modified);
         entries = ownEntries(path);
       }
       paths.addAll(entries);
@@ -108,14 +112,15 @@ record EarlierFiles(String directory, String waiting, EarlierDirectory top, Prin
       err.println(
           TerminalText.escape(
               "the change times of the earlier files of %s are out of order: %s"
-                  .formatted(NativeText.shown(directory), e.getMessage())));
+                  .formatted(RawNames.shown(directory), e.getMessage())));
     }
   }
 
   /** The paths of a directory's entries. None for any other file, and for another cache. */
   private static List<String> ownEntries(String path) {
     try {
-      return FilesAt.stat(path).isDirectory() && !Caches.isOfOrigin(FilesAt.AT_FDCWD, path)
+      return AtSyscalls.stat(path).isDirectory()
+              && !CacheCopyRules.isOfOrigin(AtSyscalls.AT_FDCWD, path)
           ? names(path).stream().map(name -> path + "/" + name).toList()
           : List.of();
     } catch (SystemCallException e) {
@@ -128,80 +133,80 @@ record EarlierFiles(String directory, String waiting, EarlierDirectory top, Prin
    * @param moved gets the new paths
    */
   private void merge(
-      EarlierDirectory before, String from, String to, Audience reach, List<String> moved)
+      EarlierDirectory before, String from, String to, EffectiveAccess reach, List<String> moved)
       throws IOException {
-    FilesAt.setMode(FilesAt.AT_FDCWD, from, OWNER);
-    if (Caches.isOfOrigin(FilesAt.AT_FDCWD, to)) {
+    AtSyscalls.setMode(AtSyscalls.AT_FDCWD, from, OWNER);
+    if (CacheCopyRules.isOfOrigin(AtSyscalls.AT_FDCWD, to)) {
       before.hideNamesIn(to);
-      RemovalList.removeFrom(FilesAt.AT_FDCWD, from);
+      RemovalList.removeFrom(AtSyscalls.AT_FDCWD, from);
     }
     for (String name : names(from)) {
       String earlier = from + "/" + name;
       String place = to + "/" + name;
-      FileStat own = FilesAt.stat(earlier);
-      FileStat there = FilesAt.statIfThere(FilesAt.AT_FDCWD, place);
-      if (own.isDirectory() && there != null && Caches.takesEntries(there)) {
+      FileStat own = AtSyscalls.stat(earlier);
+      FileStat there = AtSyscalls.statIfThere(AtSyscalls.AT_FDCWD, place);
+      if (own.isDirectory() && there != null && CacheCopyRules.takesEntries(there)) {
         EarlierDirectory below = new EarlierDirectory(earlier);
         merge(below, earlier, place, closeToMerge(earlier, place, reach), moved);
         below.giveRightsTo(place, reach);
         continue;
       }
       if (own.type() != FileStat.SYMLINK) {
-        reach.close(FilesAt.AT_FDCWD, earlier);
+        reach.close(AtSyscalls.AT_FDCWD, earlier);
       }
       if (there == null) {
         move(earlier, place);
         moved.add(place);
       } else if (isAsClosed(earlier, there) && hasSameBytes(earlier, place)) {
-        FilesAt.remove(FilesAt.AT_FDCWD, earlier, false);
+        AtSyscalls.remove(AtSyscalls.AT_FDCWD, earlier, false);
       } else {
         cover(earlier, place, there);
         moved.add(place);
       }
     }
-    FilesAt.remove(FilesAt.AT_FDCWD, from, true);
+    AtSyscalls.remove(AtSyscalls.AT_FDCWD, from, true);
   }
 
   /**
    * Closes an origin's directory as far as the earlier one is closed. That would not keep out
    * another owner, so the entries are closed then. Returns their reach.
    */
-  private static Audience closeToMerge(String earlier, String place, Audience reach)
+  private static EffectiveAccess closeToMerge(String earlier, String place, EffectiveAccess reach)
       throws SystemCallException {
-    Audience admitted = Audience.ofSource(FilesAt.AT_FDCWD, earlier);
-    if (FilesAt.stat(earlier).uid() != FilesAt.stat(place).uid()) {
+    EffectiveAccess admitted = EffectiveAccess.ofSource(AtSyscalls.AT_FDCWD, earlier);
+    if (AtSyscalls.stat(earlier).uid() != AtSyscalls.stat(place).uid()) {
       return reach.through(admitted);
     }
-    reach.and(admitted).close(FilesAt.AT_FDCWD, place);
-    return Audience.EVERYBODY;
+    reach.and(admitted).close(AtSyscalls.AT_FDCWD, place);
+    return EffectiveAccess.EVERYBODY;
   }
 
   /** Whether an origin's file permits nobody more than the earlier file does. */
   private static boolean isAsClosed(String earlier, FileStat there) throws SystemCallException {
-    FileStat own = FilesAt.stat(earlier);
+    FileStat own = AtSyscalls.stat(earlier);
     if (!own.isFile() || own.uid() != there.uid()) {
       return false;
     }
-    Audience shown = Audience.of(there);
-    int limit = Audience.ofSource(FilesAt.AT_FDCWD, earlier).limit(shown);
-    return (shown.mode() & ~(limit & (own.mode() | Audience.NOT_OWNER))) == 0;
+    EffectiveAccess shown = EffectiveAccess.of(there);
+    int limit = EffectiveAccess.ofSource(AtSyscalls.AT_FDCWD, earlier).limit(shown);
+    return (shown.mode() & ~(limit & (own.mode() | EffectiveAccess.NOT_OWNER))) == 0;
   }
 
   private void cover(String earlier, String place, FileStat there) throws SystemCallException {
-    if (there.modified().isAfter(FilesAt.stat(earlier).modified())) {
+    if (there.modified().isAfter(AtSyscalls.stat(earlier).modified())) {
       err.println(
           TerminalText.escape(
               "the earlier file %s hides a newer one of the origin"
-                  .formatted(NativeText.shown(place))));
+                  .formatted(RawNames.shown(place))));
     }
-    var _ = Caches.removeOfOrigin(FilesAt.AT_FDCWD, place); // else the move fails
+    var _ = CacheCopyRules.removeOfOrigin(AtSyscalls.AT_FDCWD, place); // else the move fails
     move(earlier, place);
   }
 
   private static boolean hasSameBytes(String earlier, String place) {
     try {
-      FileStat stat = FilesAt.stat(earlier);
-      FileStat other = FilesAt.stat(place);
+      FileStat stat = AtSyscalls.stat(earlier);
+      FileStat other = AtSyscalls.stat(place);
       return stat.isFile()
           && other.isFile()
           && stat.size() == other.size()
@@ -213,25 +218,25 @@ record EarlierFiles(String directory, String waiting, EarlierDirectory top, Prin
 
   /** A directory gets another parent only if it is writable. */
   private static void move(String from, String to) throws SystemCallException {
-    FileStat stat = FilesAt.stat(from);
+    FileStat stat = AtSyscalls.stat(from);
     if (!stat.isDirectory() || (stat.mode() & OWNER) == OWNER) {
-      FilesAt.rename(FilesAt.AT_FDCWD, from, FilesAt.AT_FDCWD, to, false);
+      AtSyscalls.rename(AtSyscalls.AT_FDCWD, from, AtSyscalls.AT_FDCWD, to, false);
       return;
     }
     String at = from;
-    FilesAt.setMode(FilesAt.AT_FDCWD, from, stat.mode() | OWNER);
+    AtSyscalls.setMode(AtSyscalls.AT_FDCWD, from, stat.mode() | OWNER);
     try {
-      FilesAt.rename(FilesAt.AT_FDCWD, from, FilesAt.AT_FDCWD, to, false);
+      AtSyscalls.rename(AtSyscalls.AT_FDCWD, from, AtSyscalls.AT_FDCWD, to, false);
       at = to;
     } finally {
-      FilesAt.setMode(FilesAt.AT_FDCWD, at, stat.mode());
+      AtSyscalls.setMode(AtSyscalls.AT_FDCWD, at, stat.mode());
     }
   }
 
   private static List<String> names(String directory) throws SystemCallException {
-    int descriptor = FilesAt.openDirectory(directory);
+    int descriptor = AtSyscalls.openDirectory(directory);
     try {
-      return FilesAt.list(descriptor).stream().map(FilesAt.Entry::name).toList();
+      return AtSyscalls.list(descriptor).stream().map(AtSyscalls.Entry::name).toList();
     } finally {
       LibC.INSTANCE.close(descriptor);
     }

@@ -20,7 +20,7 @@ import picocli.CommandLine.Parameters;
     footerHeading = "%nExamples:%n",
     footer = "  regionfs evict /mnt/regions/models --hosts all")
 public final class EvictCommand implements Callable<Integer> {
-  @Mixin private ReplicaArguments arguments = new ReplicaArguments();
+  @Mixin private CachedCopyArguments arguments = new CachedCopyArguments();
 
   @Parameters(
       paramLabel = "PATH",

@@ -4,7 +4,7 @@ import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.cli.options.BucketOptions;
 import io.regionfs.cli.output.Reporters;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -84,7 +84,7 @@ public final class JobCaches implements AutoCloseable {
   private static String reason(ExecutionException failure) {
     Throwable cause = Objects.requireNonNull(failure.getCause());
     if (cause instanceof IOException io) {
-      return Directories.explain(io);
+      return DefaultDirectories.explain(io);
     }
     return cause instanceof CommandException ? "" + cause.getMessage() : "internal error: " + cause;
   }

@@ -4,7 +4,7 @@ import io.regionfs.base.posix.TerminalText;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.admin.Program;
+import io.regionfs.daemon.admin.CommandHints;
 import io.regionfs.metadata.Metadata;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -38,7 +38,7 @@ final class LinkedFiles {
           link
               + file.map(real ->
                       " leads to a file that is not sealed: run "
-                          + Program.command("seal", Objects.requireNonNull(real.getParent())))
+                          + CommandHints.command("seal", Objects.requireNonNull(real.getParent())))
                   .orElse(
                       " leads to no file of this mount: copy the files themselves, with 'cp -rL'");
     }

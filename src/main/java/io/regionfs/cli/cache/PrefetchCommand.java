@@ -27,7 +27,7 @@ import picocli.CommandLine.Parameters;
       "  regionfs prefetch /mnt/regions/train.bin --hosts gpu1,gpu2"
     })
 public final class PrefetchCommand implements Callable<Integer> {
-  @Mixin private ReplicaArguments arguments = new ReplicaArguments();
+  @Mixin private CachedCopyArguments arguments = new CachedCopyArguments();
 
   @Parameters(
       paramLabel = "PATH",

@@ -1,16 +1,16 @@
 package io.regionfs.cli.cache;
 
-import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.CountFormat;
 import io.regionfs.base.posix.TerminalText;
 import io.regionfs.base.posix.mounts.MountTable;
-import io.regionfs.cli.lookup.BlockedArguments;
 import io.regionfs.cli.lookup.MountedPath;
+import io.regionfs.cli.lookup.UnavailablePathCheck;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.JsonOption;
-import io.regionfs.daemon.admin.Blocked;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.admin.ProgressLine;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.admin.UnavailablePath;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.metadata.Metadata;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -69,7 +69,7 @@ public final class SealCommand implements Callable<Integer> {
   private List<Path> paths = List.of();
 
   private final List<Failure> failures = new ArrayList<>();
-  private final List<Blocked> blocked = new ArrayList<>();
+  private final List<UnavailablePath> blocked = new ArrayList<>();
   private final Set<Path> caches = new LinkedHashSet<>();
   private final LinkedFiles links = new LinkedFiles();
   private long sealed;
@@ -84,14 +84,18 @@ public final class SealCommand implements Callable<Integer> {
    * @param pending files that are sealed at their last close
    */
   record Result(
-      long sealed, long pending, long directories, List<Failure> failures, List<Blocked> blocked)
-      implements Blocked.Report {}
+      long sealed,
+      long pending,
+      long directories,
+      List<Failure> failures,
+      List<UnavailablePath> blocked)
+      implements UnavailablePath.Report {}
 
   @Override
   public Integer call() throws IOException {
     MountTable mounts = MountTable.now();
     List<Path> tops =
-        BlockedArguments.usable(paths, blocked::add).stream()
+        UnavailablePathCheck.usable(paths, blocked::add).stream()
             .map(path -> inRegionFs(path, mounts))
             .toList();
     PrintWriter err = Objects.requireNonNull(spec).commandLine().getErr();
@@ -104,13 +108,13 @@ public final class SealCommand implements Callable<Integer> {
     }
     json.print(new Result(sealed, pending, directories, failures, blocked), this::print);
     failures.forEach(one -> err.println(TerminalText.escape(one.path + ": " + one.cause)));
-    Blocked.print(blocked, err);
+    UnavailablePath.print(blocked, err);
     if (!failures.isEmpty()) {
       throw new CommandException(
-          Counts.of(failures.size(), "path was", "paths were")
+          CountFormat.of(failures.size(), "path was", "paths were")
               + " not sealed: that needs permission to read and write them, and an upgraded mount");
     }
-    Blocked.requireNone(blocked);
+    UnavailablePath.requireNone(blocked);
     if (sealed + pending == 0 && caches.isEmpty()) {
       links.requireSealedTarget();
     }
@@ -128,7 +132,7 @@ public final class SealCommand implements Callable<Integer> {
       }
       return real;
     } catch (IOException e) {
-      throw new CommandException(given + ": " + Directories.reason(e), e);
+      throw new CommandException(given + ": " + DefaultDirectories.reason(e), e);
     }
   }
 
@@ -157,13 +161,15 @@ public final class SealCommand implements Callable<Integer> {
     caches.forEach(top ->
         out.println(
             TerminalText.escape(top + " is a cache: the files of its origin are sealed already")));
-    out.println(Counts.files(sealed) + " sealed");
+    out.println(CountFormat.files(sealed) + " sealed");
     if (pending > 0) {
-      out.println(Counts.files(pending) + " still being written, and sealed at the last close");
+      out.println(
+          CountFormat.files(pending) + " still being written, and sealed at the last close");
     }
     if (directories > 0) {
       out.println(
-          Counts.of(directories, "directory seals its", "directories seal their") + " new files");
+          CountFormat.of(directories, "directory seals its", "directories seal their")
+              + " new files");
     }
   }
 
@@ -193,7 +199,7 @@ public final class SealCommand implements Callable<Integer> {
     public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) {
       if (attributes.isRegularFile() && !isOtherMount(file)) {
         seal(file, false);
-        line.show(() -> Counts.files(sealed) + " sealed");
+        line.show(() -> CountFormat.files(sealed) + " sealed");
       } else if (attributes.isSymbolicLink() && sealed + pending == 0) {
         var _ = links.sealedTarget(file);
       }
@@ -203,10 +209,10 @@ public final class SealCommand implements Callable<Integer> {
     @Override
     public FileVisitResult visitFileFailed(Path file, IOException e) {
       if (!(e instanceof NoSuchFileException)) { // else it was removed meanwhile
-        BlockedArguments.causeOf(file, e)
+        UnavailablePathCheck.causeOf(file, e)
             .ifPresentOrElse(
                 blocked::add,
-                () -> failures.add(new Failure(file.toString(), Directories.reason(e))));
+                () -> failures.add(new Failure(file.toString(), DefaultDirectories.reason(e))));
       }
       return FileVisitResult.CONTINUE;
     }

@@ -4,7 +4,7 @@ import io.regionfs.cli.options.DiskCacheCheck;
 import io.regionfs.cli.options.FabricOptions;
 import io.regionfs.cli.options.WrongUsage;
 import io.regionfs.cli.output.ExitCodes;
-import io.regionfs.cli.output.Screen;
+import io.regionfs.cli.output.OutputWidth;
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.admin.Json;
@@ -118,13 +118,13 @@ public final class DoctorCommand implements Callable<Integer> {
   }
 
   private static void print(List<Finding> findings, PrintWriter out) {
-    Screen screen = Screen.ofOutput();
+    OutputWidth outputWidth = OutputWidth.ofOutput();
     for (Finding finding : findings) {
-      screen
+      outputWidth
           .wrap("%-4s  %-12s ".formatted(word(finding), finding.check()), finding.found())
           .forEach(out::println);
       if (!finding.advice().isEmpty()) {
-        screen.wrap("      %-12s → ".formatted(""), finding.advice()).forEach(out::println);
+        outputWidth.wrap("      %-12s → ".formatted(""), finding.advice()).forEach(out::println);
       }
     }
   }

@@ -1,7 +1,7 @@
 package io.regionfs.cli.doctor;
 
 import io.regionfs.cli.options.FabricOptions;
-import io.regionfs.daemon.OpenPorts;
+import io.regionfs.daemon.NoSecretWarning;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.admin.ControlCommand;
 import io.regionfs.daemon.doctor.Finding;
@@ -66,7 +66,7 @@ final class SecretCheck {
         CHECK,
         Verdict.WARN,
         "anyone who reaches " + where + " can read and write all files",
-        OpenPorts.ADVICE);
+        NoSecretWarning.ADVICE);
   }
 
   private static boolean isOpen(RunningMounts.Entry node) {

@@ -1,15 +1,15 @@
 package io.regionfs.cli.files;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.cli.lookup.BlockedArguments;
+import io.regionfs.base.model.CountFormat;
 import io.regionfs.cli.lookup.ImpliedMount;
 import io.regionfs.cli.lookup.MountedPath;
+import io.regionfs.cli.lookup.UnavailablePathCheck;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.JsonOption;
-import io.regionfs.daemon.admin.Blocked;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.admin.ControlCommand;
 import io.regionfs.daemon.admin.FileMessages;
+import io.regionfs.daemon.admin.UnavailablePath;
 import io.regionfs.daemon.state.RunningMounts;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -52,7 +52,7 @@ public final class CheckCommand implements Callable<Integer> {
 
   private long files;
   private final List<Problem> problems = new ArrayList<>();
-  private final List<Blocked> blocked = new ArrayList<>();
+  private final List<UnavailablePath> blocked = new ArrayList<>();
 
   /** How many copies of a file are missing, and how many differed and are being made again. */
   private record Problem(String path, long inode, long missing, long different, boolean lost) {
@@ -66,32 +66,32 @@ public final class CheckCommand implements Callable<Integer> {
     }
   }
 
-  private record Report(long files, List<Problem> problems, List<Blocked> blocked)
-      implements Blocked.Report {}
+  private record Report(long files, List<Problem> problems, List<UnavailablePath> blocked)
+      implements UnavailablePath.Report {}
 
   @Override
   public Integer call() {
     List<Path> given = paths.isEmpty() ? List.of(MountedPath.orOnlyMount(null)) : paths;
-    BlockedArguments.usable(given, blocked::add).forEach(path -> check(MountedPath.of(path)));
+    UnavailablePathCheck.usable(given, blocked::add).forEach(path -> check(MountedPath.of(path)));
     json.print(
         new Report(files, problems, blocked),
         out ->
             out.println(
-                Counts.files(files)
+                CountFormat.files(files)
                     + " with copies"
                     + (problems.isEmpty() && blocked.isEmpty()
                         ? ": all copies are there and equal"
                         : "")));
-    Blocked.print(blocked, Objects.requireNonNull(spec).commandLine().getErr());
+    UnavailablePath.print(blocked, Objects.requireNonNull(spec).commandLine().getErr());
     if (!problems.isEmpty()) {
       throw new CommandException(
-          Counts.of(problems.size(), "file has", "files have")
+          CountFormat.of(problems.size(), "file has", "files have")
               + " missing or different copies: 'regionfs status' shows the repair"
               + (problems.stream().anyMatch(Problem::lost)
                   ? "; lost files can only be removed"
                   : ""));
     }
-    Blocked.requireNone(blocked);
+    UnavailablePath.requireNone(blocked);
     return ExitCodes.DONE;
   }
 

@@ -3,22 +3,22 @@ package io.regionfs.cli.files;
 import static io.regionfs.cli.output.Table.number;
 import static io.regionfs.cli.output.Table.text;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.model.Sizes;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.SizeFormat;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.Users;
 import io.regionfs.cli.lookup.ImpliedMount;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.JsonOption;
-import io.regionfs.cli.output.Screen;
+import io.regionfs.cli.output.OutputWidth;
 import io.regionfs.cli.output.Table;
-import io.regionfs.daemon.admin.Blocked;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.admin.ControlCommand;
 import io.regionfs.daemon.admin.FileMessages;
 import io.regionfs.daemon.admin.HostMessages;
 import io.regionfs.daemon.admin.TreeWalk;
+import io.regionfs.daemon.admin.UnavailablePath;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -86,8 +86,8 @@ public final class DuCommand implements Callable<Integer> {
     }
   }
 
-  private record Report(List<Use> uses, List<String> denied, List<Blocked> blocked)
-      implements Blocked.Report {}
+  private record Report(List<Use> uses, List<String> denied, List<UnavailablePath> blocked)
+      implements UnavailablePath.Report {}
 
   @Override
   public Integer call() {
@@ -96,7 +96,7 @@ public final class DuCommand implements Callable<Integer> {
     int prefix = root.tree().root().length() + 1;
     Map<String, Use> uses = new HashMap<>();
     List<String> denied = new ArrayList<>();
-    List<Blocked> blocked =
+    List<UnavailablePath> blocked =
         root.tree()
             .forEachInode(
                 found -> {
@@ -117,15 +117,15 @@ public final class DuCommand implements Callable<Integer> {
             .toList();
     json.print(new Report(sorted, denied, blocked), out -> print(sorted, out));
     PrintWriter err = Objects.requireNonNull(spec).commandLine().getErr();
-    Blocked.print(blocked, err);
+    UnavailablePath.print(blocked, err);
     if (!denied.isEmpty()) {
       denied.forEach(path -> err.println(path + ": permission denied"));
       throw new CommandException(
           "the sums leave out "
-              + Counts.of(denied.size(), "directory", "directories")
+              + CountFormat.of(denied.size(), "directory", "directories")
               + " that you may not read");
     }
-    Blocked.requireNone(blocked);
+    UnavailablePath.requireNone(blocked);
     return ExitCodes.DONE;
   }
 
@@ -154,7 +154,7 @@ public final class DuCommand implements Callable<Integer> {
       case DIRECTORY -> {
         int end = found.path().indexOf('/', prefix);
         String name = end < 0 ? "." : found.path().substring(prefix, end);
-        yield NativeText.shown(name);
+        yield RawNames.shown(name);
       }
     };
   }
@@ -164,7 +164,8 @@ public final class DuCommand implements Callable<Integer> {
         new Table(number("memory"), number("files"), text(by.name().toLowerCase(Locale.ROOT)));
     Use total = uses.stream().reduce(new Use("(total)", 0, 0, 0), Use::plus);
     Stream.concat(uses.stream(), Stream.of(total))
-        .forEach(use -> table.row(Sizes.format(use.bytes), Counts.format(use.inodes), use.name));
-    table.lines(Screen.ofOutput()).forEach(out::println);
+        .forEach(use ->
+            table.row(SizeFormat.format(use.bytes), CountFormat.format(use.inodes), use.name));
+    table.lines(OutputWidth.ofOutput()).forEach(out::println);
   }
 }

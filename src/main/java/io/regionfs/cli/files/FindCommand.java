@@ -1,17 +1,17 @@
 package io.regionfs.cli.files;
 
-import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.CountFormat;
 import io.regionfs.base.model.FileHealth;
 import io.regionfs.base.posix.TerminalText;
 import io.regionfs.base.posix.processes.Processes;
-import io.regionfs.cli.lookup.BlockedArguments;
 import io.regionfs.cli.lookup.ImpliedMount;
 import io.regionfs.cli.lookup.MountedPath;
+import io.regionfs.cli.lookup.UnavailablePathCheck;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.JsonOption;
-import io.regionfs.daemon.admin.Blocked;
 import io.regionfs.daemon.admin.ControlCommand;
 import io.regionfs.daemon.admin.TreeWalk;
+import io.regionfs.daemon.admin.UnavailablePath;
 import io.regionfs.daemon.admin.UnreadableFiles;
 import java.io.BufferedOutputStream;
 import java.io.FileDescriptor;
@@ -97,7 +97,8 @@ public final class FindCommand implements Callable<Integer> {
   private record Listed(
       String path, long inode, String health, @Nullable String host, boolean emptyPart) {}
 
-  private record Report(List<Listed> files, List<Blocked> blocked) implements Blocked.Report {}
+  private record Report(List<Listed> files, List<UnavailablePath> blocked)
+      implements UnavailablePath.Report {}
 
   @Override
   public Integer call() throws IOException {
@@ -107,11 +108,11 @@ public final class FindCommand implements Callable<Integer> {
     if (nul && json.wanted() && spec != null) {
       throw new ParameterException(spec.commandLine(), "give -0 or --json, not both");
     }
-    List<Blocked> blocked = new ArrayList<>();
+    List<UnavailablePath> blocked = new ArrayList<>();
     List<Path> start = List.of(MountedPath.orOnlyMount(directory));
     // Names are bytes, so a pipe gets them as they are.
     try (OutputStream out = new BufferedOutputStream(new FileOutputStream(FileDescriptor.out))) {
-      for (Path path : BlockedArguments.usable(start, blocked::add)) {
+      for (Path path : UnavailablePathCheck.usable(start, blocked::add)) {
         blocked.addAll(search(MountedPath.ofDirectory(path), out));
       }
       // Without --json the paths are printed already.
@@ -122,26 +123,26 @@ public final class FindCommand implements Callable<Integer> {
     if (spec != null) {
       PrintWriter err = spec.commandLine().getErr();
       notListed.forEach((host, files) ->
-          err.println(host + " is away with " + Counts.files(files) + ": see --away"));
+          err.println(host + " is away with " + CountFormat.files(files) + ": see --away"));
       if (wholeNotListed > 0) {
         err.println(
-            Counts.files(wholeNotListed)
+            CountFormat.files(wholeNotListed)
                 + " can be read but not grow (empty, or with an empty part, at a failed host):"
                 + " see --empty-part");
       }
-      Blocked.print(blocked, err); // not on standard output, which people pipe to rm
+      UnavailablePath.print(blocked, err); // not on standard output, which people pipe to rm
     }
-    Blocked.requireNone(blocked);
+    UnavailablePath.requireNone(blocked);
     return ExitCodes.DONE;
   }
 
-  private List<Blocked> search(MountedPath root, OutputStream out) {
+  private List<UnavailablePath> search(MountedPath root, OutputStream out) {
     UnreadableFiles files =
         new UnreadableFiles(
             request -> root.node().control().ask(ControlCommand.MISSING, request),
             root.node().control().usesMount() ? root.tree().pathsInMount() : null,
             one -> found(one, out));
-    List<Blocked> blocked = root.tree().forEach(files::consider);
+    List<UnavailablePath> blocked = root.tree().forEach(files::consider);
     files.finish();
     return blocked;
   }

@@ -1,7 +1,7 @@
 package io.regionfs.cli.files;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.cli.lookup.MountQuestion;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.daemon.admin.ControlCommand;
@@ -44,15 +44,15 @@ final class QuotaCheckCommand implements Callable<Integer> {
       out.printf(
           "%s: %s and %s counted, but %s and %s in use%s%n",
           QuotaListCommand.subject(quota),
-          Counts.files(quota.files()),
-          Sizes.format(quota.bytes()),
+          CountFormat.files(quota.files()),
+          SizeFormat.format(quota.bytes()),
           quota.filesFound(),
-          Sizes.format(quota.bytesFound()),
+          SizeFormat.format(quota.bytesFound()),
           done);
     }
     if (answer.misplaced() != 0) {
       out.println(
-          Counts.of(answer.misplaced(), "file is", "files are")
+          CountFormat.of(answer.misplaced(), "file is", "files are")
               + " counted for the wrong directory"
               + done);
     }
@@ -62,7 +62,7 @@ final class QuotaCheckCommand implements Callable<Integer> {
       } else if (!host.isRight()) {
         long different = Objects.requireNonNullElse(host.different(), 0L);
         out.println(
-            Counts.files(different)
+            CountFormat.files(different)
                 + " of "
                 + host.name()
                 + (different == 1 ? " uses" : " use")
@@ -71,7 +71,7 @@ final class QuotaCheckCommand implements Callable<Integer> {
       }
     }
     out.println(
-        Counts.files(Math.max(0, answer.files() - 1)) // without the root
+        CountFormat.files(Math.max(0, answer.files() - 1)) // without the root
             + " checked: "
             + (answer.right() ? "the quotas are right" : "see above"));
   }

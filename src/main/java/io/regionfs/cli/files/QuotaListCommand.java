@@ -3,12 +3,12 @@ package io.regionfs.cli.files;
 import static io.regionfs.cli.output.Table.number;
 import static io.regionfs.cli.output.Table.text;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.base.posix.Users;
 import io.regionfs.cli.lookup.MountQuestion;
 import io.regionfs.cli.output.ExitCodes;
-import io.regionfs.cli.output.Screen;
+import io.regionfs.cli.output.OutputWidth;
 import io.regionfs.cli.output.Table;
 import io.regionfs.daemon.admin.ControlCommand;
 import io.regionfs.daemon.admin.QuotaMessages;
@@ -48,13 +48,13 @@ final class QuotaListCommand implements Callable<Integer> {
         new Table(number("memory"), number("limit"), number("files"), number("limit"), text("of"));
     for (QuotaMessages.Quota quota : answer.quotas()) {
       table.row(
-          Sizes.format(quota.bytes()),
-          quota.maxBytes() == null ? "none" : Sizes.format(quota.maxBytes()),
-          Counts.format(quota.files()),
-          quota.maxFiles() == null ? "none" : Counts.format(quota.maxFiles()),
+          SizeFormat.format(quota.bytes()),
+          quota.maxBytes() == null ? "none" : SizeFormat.format(quota.maxBytes()),
+          CountFormat.format(quota.files()),
+          quota.maxFiles() == null ? "none" : CountFormat.format(quota.maxFiles()),
           subject(quota));
     }
-    table.lines(Screen.ofOutput()).forEach(out::println);
+    table.lines(OutputWidth.ofOutput()).forEach(out::println);
   }
 
   static String subject(QuotaMessages.Subject quota) {

@@ -3,7 +3,7 @@ package io.regionfs.cli.files;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -41,7 +41,7 @@ public final class RefreshCommand implements Callable<Integer> {
       try {
         refresh(path, mounts);
       } catch (IOException e) {
-        throw new CommandException(path + ": " + Directories.reason(e), e);
+        throw new CommandException(path + ": " + DefaultDirectories.reason(e), e);
       }
     }
     return ExitCodes.DONE;

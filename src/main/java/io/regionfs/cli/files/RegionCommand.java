@@ -1,6 +1,6 @@
 package io.regionfs.cli.files;
 
-import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.CountFormat;
 import io.regionfs.cli.lookup.MountedPath;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.status.LockText;
@@ -203,7 +203,7 @@ public final class RegionCommand implements Callable<Integer> {
     StatusText.line(
         out,
         "exposed",
-        Counts.of(Objects.requireNonNullElse(region.exposures(), 0L), "piece")
+        CountFormat.of(Objects.requireNonNullElse(region.exposures(), 0L), "piece")
             + ", "
             + region.pinnedBytes()
             + " bytes pinned");

@@ -1,11 +1,11 @@
 package io.regionfs.cli.lookup;
 
-import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.ShellQuoting;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.base.restart.KeptConnection;
 import io.regionfs.base.restart.WatchdogNote;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.daemon.state.MountedNodes;
 import io.regionfs.daemon.state.RunningMounts;
 import java.nio.file.Path;
@@ -38,7 +38,7 @@ public final class ChosenMount {
   }
 
   public static RunningMounts.Entry at(RunningMounts running, Path directory) {
-    Path mountPoint = Directories.mountPoint(directory, MountTable.now());
+    Path mountPoint = DefaultDirectories.mountPoint(directory, MountTable.now());
     MountedNodes nodes = new MountedNodes(running);
     RunningMounts.Entry node = nodes.at(mountPoint).or(() -> nodes.above(mountPoint)).orElse(null);
     if (node == null) {
@@ -94,7 +94,8 @@ public final class ChosenMount {
     if (alive.size() > 1) {
       throw new CommandException(
           "there are several mounts, name one: "
-              + ShellWords.command(alive.stream().map(RunningMounts.Entry::mountPoint).toArray()));
+              + ShellQuoting.command(
+                  alive.stream().map(RunningMounts.Entry::mountPoint).toArray()));
     }
     return alive.get(0);
   }

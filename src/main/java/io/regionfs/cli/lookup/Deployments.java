@@ -1,8 +1,8 @@
 package io.regionfs.cli.lookup;
 
+import io.regionfs.daemon.admin.CommandHints;
 import io.regionfs.daemon.admin.Deployment;
 import io.regionfs.daemon.admin.ManualDeployment;
-import io.regionfs.daemon.admin.Program;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.jobs.UpDeployment;
@@ -34,7 +34,7 @@ public final class Deployments {
     return mountAgain(node)
         + (remount(node).isPresent() || ChartDeployment.of(node.mountPoint()).isPresent()
             ? ""
-            : ", or clean up: " + Program.command("umount", node.mountPoint()));
+            : ", or clean up: " + CommandHints.command("umount", node.mountPoint()));
   }
 
   /**
@@ -47,7 +47,7 @@ public final class Deployments {
       return WorkDirectory.knownPlans().stream()
           .filter(plan -> !plan.provisional() && plan.job().isEmpty())
           .findFirst()
-          .map(plan -> Program.command("up", plan.mountPoint()))
+          .map(plan -> CommandHints.command("up", plan.mountPoint()))
           .orElse(byHand);
     } catch (IOException e) {
       return byHand;
@@ -58,6 +58,6 @@ public final class Deployments {
   public static Optional<String> remount(RunningMounts.Entry node) {
     return UpDeployment.of(node.stateDirectory())
         .flatMap(UpDeployment::restartArguments)
-        .map(words -> Program.command(words.toArray()));
+        .map(words -> CommandHints.command(words.toArray()));
   }
 }

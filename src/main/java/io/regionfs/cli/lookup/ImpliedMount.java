@@ -1,7 +1,7 @@
 package io.regionfs.cli.lookup;
 
 import io.regionfs.base.posix.mounts.MountTable;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import java.nio.file.Path;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -29,7 +29,7 @@ public final class ImpliedMount {
       return ofJob.map(Path::normalize);
     }
     return ofJob
-        .flatMap(path -> mountAbove(mounts, Directories.mountPoint(path, mounts)))
+        .flatMap(path -> mountAbove(mounts, DefaultDirectories.mountPoint(path, mounts)))
         .or(() -> mountAbove(mounts, workingDirectory));
   }
 

@@ -1,13 +1,13 @@
 package io.regionfs.cli.lookup;
 
-import io.regionfs.base.posix.FilesAt;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.AtSyscalls;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.base.posix.mounts.MountTable;
-import io.regionfs.daemon.admin.Blocked;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.admin.TreeWalk;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.admin.UnavailablePath;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.daemon.state.MountedNodes;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.metadata.Metadata;
@@ -35,7 +35,7 @@ public record MountedPath(RunningMounts.Entry node, Path path) {
    */
   public static MountedPath of(Path given) {
     try {
-      Path real = BlockedArguments.currentRealPath(given);
+      Path real = UnavailablePathCheck.currentRealPath(given);
       return new MountedPath(nodeAbove(real), real);
     } catch (IOException e) {
       throw failure(given, e);
@@ -48,9 +48,9 @@ public record MountedPath(RunningMounts.Entry node, Path path) {
 
   private static CommandException failure(Path path, IOException e) {
     return new CommandException(
-        BlockedArguments.causeOf(path, e)
-            .map(blocked -> blocked.text() + ": " + Blocked.CURE)
-            .orElse(path + ": " + Directories.reason(e)),
+        UnavailablePathCheck.causeOf(path, e)
+            .map(blocked -> blocked.text() + ": " + UnavailablePath.CURE)
+            .orElse(path + ": " + DefaultDirectories.reason(e)),
         e);
   }
 
@@ -79,7 +79,7 @@ public record MountedPath(RunningMounts.Entry node, Path path) {
   public static @Nullable String attribute(Path path, String name) {
     try {
       byte[] value =
-          FilesAt.xattr(FilesAt.AT_FDCWD, NativeText.of(path.toString()), "user." + name);
+          AtSyscalls.xattr(AtSyscalls.AT_FDCWD, RawNames.of(path.toString()), "user." + name);
       return value == null ? null : new String(value, StandardCharsets.UTF_8);
     } catch (SystemCallException e) {
       return null;

@@ -3,7 +3,7 @@ package io.regionfs.cli.lookup;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.daemon.state.PublicSockets;
 import io.regionfs.daemon.state.RunningMounts;
 import java.io.IOException;
@@ -45,7 +45,7 @@ public final class RootsMounts {
           ? PublicSockets.nodeOf(mount)
           : Optional.empty();
     } catch (IOException e) {
-      throw new CommandException(Directories.explain(e), e);
+      throw new CommandException(DefaultDirectories.explain(e), e);
     }
   }
 }

@@ -3,8 +3,8 @@ package io.regionfs.cli.meta;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.admin.ReplicaCalls;
-import io.regionfs.daemon.meta.ReplicaAddresses;
+import io.regionfs.daemon.admin.MetaReplicaClient;
+import io.regionfs.daemon.meta.MetaReplicaAddresses;
 import io.regionfs.proto.Administration;
 import io.regionfs.proto.ReplicaAddress;
 import java.io.IOException;
@@ -30,7 +30,7 @@ import picocli.CommandLine.Parameters;
     },
     footer = {"%nExample:", "  regionfs meta add 4=10.0.0.4:7470 /mnt/regions"})
 final class MetaAddCommand implements Callable<Integer> {
-  @Mixin private final ReplicaAccess access = new ReplicaAccess();
+  @Mixin private final MetaReplicaAccess access = new MetaReplicaAccess();
 
   @Parameters(
       index = "0",
@@ -38,20 +38,24 @@ final class MetaAddCommand implements Callable<Integer> {
       description = "The new replica's id and address. The id must never have been used.")
   private String replica = "";
 
-  @Parameters(index = "1", arity = "0..1", paramLabel = "DIR", description = ReplicaAccess.MOUNT)
+  @Parameters(
+      index = "1",
+      arity = "0..1",
+      paramLabel = "DIR",
+      description = MetaReplicaAccess.MOUNT)
   private @Nullable Path directory;
 
   @Override
   public Integer call() throws IOException, InterruptedException {
     Map.Entry<Integer, InetSocketAddress> added =
-        access.parsed(() -> ReplicaAddresses.entry(replica));
+        access.parsed(() -> MetaReplicaAddresses.entry(replica));
     return access.use(directory, replicas -> add(replicas, added.getKey(), added.getValue()));
   }
 
-  private int add(ReplicaCalls replicas, int id, InetSocketAddress address)
+  private int add(MetaReplicaClient replicas, int id, InetSocketAddress address)
       throws InterruptedException {
     String text = Addresses.text(address);
-    List<ReplicaAddress> voters = ReplicaCalls.voters(replicas.status());
+    List<ReplicaAddress> voters = MetaReplicaClient.voters(replicas.status());
     for (ReplicaAddress voter : voters) {
       if (voter.getId() == id) {
         throw new CommandException(
@@ -62,13 +66,13 @@ final class MetaAddCommand implements Callable<Integer> {
       }
     }
     ReplicaAddress wanted = ReplicaAddress.newBuilder().setId(id).setAddress(text).build();
-    new ReplicaChange(replicas, access.out())
+    new MetaMembershipChange(replicas, access.out())
         .carryOut(
             "adding replica " + id + " at " + text + ": it has to catch up",
             Administration.newBuilder().setAdd(wanted),
             answers ->
-                ReplicaCalls.leader(answers)
-                    .map(ReplicaCalls.Answer::reply)
+                MetaReplicaClient.leader(answers)
+                    .map(MetaReplicaClient.Answer::reply)
                     .filter(reply -> reply.getVotersList().contains(wanted))
                     .isPresent());
     return ExitCodes.DONE;

@@ -1,6 +1,6 @@
 package io.regionfs.cli.meta;
 
-import io.regionfs.base.model.SocketName;
+import io.regionfs.base.model.SocketAddressText;
 import io.regionfs.base.model.UserInput;
 import io.regionfs.cli.options.Capacities;
 import io.regionfs.cli.options.FabricOptions;
@@ -13,11 +13,11 @@ import io.regionfs.cli.process.DaemonRunner;
 import io.regionfs.cli.process.PageAnnouncement;
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.MetaDaemon;
-import io.regionfs.daemon.OpenPorts;
-import io.regionfs.daemon.admin.Program;
+import io.regionfs.daemon.NoSecretWarning;
+import io.regionfs.daemon.admin.CommandHints;
 import io.regionfs.daemon.meta.MetaOptions;
-import io.regionfs.daemon.meta.ReplicaAddresses;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.meta.MetaReplicaAddresses;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.daemon.state.SecretNote;
 import io.regionfs.metadata.server.MetadataOptions;
 import io.regionfs.net.auth.ClusterSecret;
@@ -188,7 +188,7 @@ public final class MetaCommand implements Callable<Integer> {
   @Override
   public Integer call() throws IOException, InterruptedException {
     MetaOptions options = options();
-    Path state = Directories.makePrivate(options.stateDirectory());
+    Path state = DefaultDirectories.makePrivate(options.stateDirectory());
     if (foreground || inBackground) {
       return DaemonRunner.run(() -> MetaDaemon.start(options), inBackground, state);
     }
@@ -208,8 +208,8 @@ public final class MetaCommand implements Callable<Integer> {
       out.flush();
       if (!new SecretNote(state).exists()) {
         warn(
-            OpenPorts.warning(
-                SocketName.resolve(options.listen()).getAddress(), ClusterSecret.none()));
+            NoSecretWarning.warning(
+                SocketAddressText.resolve(options.listen()).getAddress(), ClusterSecret.none()));
       }
       PageAnnouncement.print(state, out);
     }
@@ -223,7 +223,7 @@ public final class MetaCommand implements Callable<Integer> {
     if (options.fabric().encrypts()) {
       words.add("--encrypt");
     }
-    return Program.command(words.toArray());
+    return CommandHints.command(words.toArray());
   }
 
   private void warn(String warning) {
@@ -252,14 +252,14 @@ public final class MetaCommand implements Callable<Integer> {
       if ((id == null) != peers.isEmpty()) {
         throw new IllegalArgumentException("--id and --peers go together: give both or neither");
       }
-      InetSocketAddress address = ReplicaAddresses.withRoomAbove(ofService(listen));
+      InetSocketAddress address = MetaReplicaAddresses.withRoomAbove(ofService(listen));
       Path state = stateDirectory.toAbsolutePath().normalize();
-      int number = id == null ? 1 : ReplicaAddresses.id(id);
+      int number = id == null ? 1 : MetaReplicaAddresses.id(id);
       return new MetaOptions(
           number,
           peers.isEmpty()
-              ? ReplicaAddresses.single(number, address)
-              : ReplicaAddresses.parse(peers, stateDirectory, this::warn),
+              ? MetaReplicaAddresses.single(number, address)
+              : MetaReplicaAddresses.parse(peers, stateDirectory, this::warn),
           joins,
           rejoins,
           address,
@@ -281,6 +281,6 @@ public final class MetaCommand implements Callable<Integer> {
   /** An address to listen at, by default at port 7470. */
   private static InetSocketAddress ofService(String text) {
     return Addresses.withDefaultPort(
-        SocketName.named(UserInput.strip(text)).orElseGet(() -> Addresses.listen(text)));
+        SocketAddressText.named(UserInput.strip(text)).orElseGet(() -> Addresses.listen(text)));
   }
 }

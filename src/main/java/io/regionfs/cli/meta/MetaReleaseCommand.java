@@ -27,12 +27,16 @@ import picocli.CommandLine.Parameters;
           + " host's uncommitted changes are lost.%n"
     })
 final class MetaReleaseCommand implements Callable<Integer> {
-  @Mixin private final ReplicaAccess access = new ReplicaAccess();
+  @Mixin private final MetaReplicaAccess access = new MetaReplicaAccess();
 
   @Parameters(index = "0", paramLabel = "HOST", description = "The host's name, as in 'host list'.")
   private String name = "";
 
-  @Parameters(index = "1", arity = "0..1", paramLabel = "DIR", description = ReplicaAccess.MOUNT)
+  @Parameters(
+      index = "1",
+      arity = "0..1",
+      paramLabel = "DIR",
+      description = MetaReplicaAccess.MOUNT)
   private @Nullable Path directory;
 
   @Override

@@ -2,8 +2,8 @@ package io.regionfs.cli.meta;
 
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.admin.ReplicaCalls;
-import io.regionfs.daemon.meta.ReplicaAddresses;
+import io.regionfs.daemon.admin.MetaReplicaClient;
+import io.regionfs.daemon.meta.MetaReplicaAddresses;
 import io.regionfs.proto.Administration;
 import io.regionfs.proto.ReplicaAddress;
 import java.io.IOException;
@@ -26,39 +26,43 @@ import picocli.CommandLine.Parameters;
           + " leader, another replica takes over first. Its id cannot be used again.%n"
     })
 final class MetaRemoveCommand implements Callable<Integer> {
-  @Mixin private final ReplicaAccess access = new ReplicaAccess();
+  @Mixin private final MetaReplicaAccess access = new MetaReplicaAccess();
 
   @Parameters(index = "0", paramLabel = "ID", description = "The replica's id.")
   private String replica = "";
 
-  @Parameters(index = "1", arity = "0..1", paramLabel = "DIR", description = ReplicaAccess.MOUNT)
+  @Parameters(
+      index = "1",
+      arity = "0..1",
+      paramLabel = "DIR",
+      description = MetaReplicaAccess.MOUNT)
   private @Nullable Path directory;
 
   @Override
   public Integer call() throws IOException, InterruptedException {
-    int id = access.parsed(() -> ReplicaAddresses.id(replica));
+    int id = access.parsed(() -> MetaReplicaAddresses.id(replica));
     return access.use(directory, replicas -> remove(replicas, id));
   }
 
-  private int remove(ReplicaCalls replicas, int id) throws InterruptedException {
-    List<ReplicaCalls.Answer> answers = replicas.status();
-    check(answers, ReplicaCalls.voters(answers), id);
-    new ReplicaChange(replicas, access.out())
+  private int remove(MetaReplicaClient replicas, int id) throws InterruptedException {
+    List<MetaReplicaClient.Answer> answers = replicas.status();
+    check(answers, MetaReplicaClient.voters(answers), id);
+    new MetaMembershipChange(replicas, access.out())
         .carryOut(
             "removing replica " + id,
             Administration.newBuilder().setRemove(id),
             now ->
-                ReplicaCalls.leader(now)
-                    .map(ReplicaCalls.Answer::reply)
+                MetaReplicaClient.leader(now)
+                    .map(MetaReplicaClient.Answer::reply)
                     .filter(reply -> reply.getVotersList().stream().noneMatch(v -> v.getId() == id))
                     .isPresent());
     return ExitCodes.DONE;
   }
 
   private static void check(
-      List<ReplicaCalls.Answer> answers, List<ReplicaAddress> voters, int id) {
+      List<MetaReplicaClient.Answer> answers, List<ReplicaAddress> voters, int id) {
     if (voters.isEmpty()) {
-      ReplicaCalls.needLeader(answers);
+      MetaReplicaClient.needLeader(answers);
     }
     List<Integer> ids = voters.stream().map(ReplicaAddress::getId).sorted().toList();
     if (!ids.contains(id)) {
@@ -76,7 +80,7 @@ final class MetaRemoveCommand implements Callable<Integer> {
     long answering =
         rest.stream()
             .filter(other ->
-                ReplicaCalls.byId(answers, other).filter(a -> a.reply() != null).isPresent())
+                MetaReplicaClient.byId(answers, other).filter(a -> a.reply() != null).isPresent())
             .count();
     if (answering <= rest.size() / 2) {
       throw new CommandException(

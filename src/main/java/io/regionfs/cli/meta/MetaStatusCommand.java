@@ -3,17 +3,17 @@ package io.regionfs.cli.meta;
 import static io.regionfs.cli.output.Table.number;
 import static io.regionfs.cli.output.Table.text;
 
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.cli.lookup.ImpliedMount;
 import io.regionfs.cli.output.ExitCodes;
-import io.regionfs.cli.output.Screen;
+import io.regionfs.cli.output.OutputWidth;
 import io.regionfs.cli.output.Table;
 import io.regionfs.cli.status.StatusText;
 import io.regionfs.client.Addresses;
-import io.regionfs.daemon.OpenPorts;
+import io.regionfs.daemon.NoSecretWarning;
 import io.regionfs.daemon.admin.Json;
-import io.regionfs.daemon.admin.ReplicaCalls;
-import io.regionfs.net.auth.Refusal;
+import io.regionfs.daemon.admin.MetaReplicaClient;
+import io.regionfs.net.auth.RefusalReason;
 import io.regionfs.proto.AdministrationReply;
 import io.regionfs.proto.ReplicaAddress;
 import java.io.IOException;
@@ -43,7 +43,7 @@ import picocli.CommandLine.Parameters;
           + " replicas.%n"
     })
 final class MetaStatusCommand implements Callable<Integer> {
-  @Mixin private final ReplicaAccess access = new ReplicaAccess();
+  @Mixin private final MetaReplicaAccess access = new MetaReplicaAccess();
 
   @Option(
       names = "--verify",
@@ -64,10 +64,11 @@ final class MetaStatusCommand implements Callable<Integer> {
     return access.use(directory, this::show);
   }
 
-  private int show(ReplicaCalls replicas) throws InterruptedException {
-    List<ReplicaCalls.Answer> answers = replicas.status();
+  private int show(MetaReplicaClient replicas) throws InterruptedException {
+    List<MetaReplicaClient.Answer> answers = replicas.status();
     boolean answered = answers.stream().anyMatch(answer -> answer.reply() != null);
-    ReplicaComparison.@Nullable Result compared = verify ? ReplicaComparison.of(replicas) : null;
+    MetaReplicaComparison.@Nullable Result compared =
+        verify ? MetaReplicaComparison.of(replicas) : null;
     PrintWriter out = access.out();
     if (json) {
       Map<String, @Nullable Object> report = report(answers);
@@ -81,7 +82,7 @@ final class MetaStatusCommand implements Callable<Integer> {
       print(answers, out);
       if (areOpen(answers)) {
         StatusText.line(
-            out, "access", "OPEN to anyone who reaches the replicas: " + OpenPorts.ADVICE);
+            out, "access", "OPEN to anyone who reaches the replicas: " + NoSecretWarning.ADVICE);
       }
       if (answers.stream().anyMatch(one -> one.reply() != null && one.reply().getEncryptsLog())) {
         StatusText.line(
@@ -99,29 +100,30 @@ final class MetaStatusCommand implements Callable<Integer> {
   }
 
   /** Whether a replica has answered without a proof. */
-  private boolean areOpen(List<ReplicaCalls.Answer> answers) {
+  private boolean areOpen(List<MetaReplicaClient.Answer> answers) {
     return !access.hasSecret() && answers.stream().anyMatch(one -> one.reply() != null);
   }
 
-  private static Map<String, @Nullable Object> report(List<ReplicaCalls.Answer> answers) {
+  private static Map<String, @Nullable Object> report(List<MetaReplicaClient.Answer> answers) {
     Map<String, @Nullable Object> report = new LinkedHashMap<>();
     report.put("clusterId", clusterId(answers));
-    report.put("leader", ReplicaCalls.leader(answers).map(leader -> (long) leader.id()).orElse(0L));
+    report.put(
+        "leader", MetaReplicaClient.leader(answers).map(leader -> (long) leader.id()).orElse(0L));
     report.put("term", term(answers));
     report.put("replicas", answers.stream().map(answer -> describe(answer, answers)).toList());
     return report;
   }
 
-  private static String clusterId(List<ReplicaCalls.Answer> answers) {
+  private static String clusterId(List<MetaReplicaClient.Answer> answers) {
     return answers.stream()
-        .map(ReplicaCalls.Answer::reply)
+        .map(MetaReplicaClient.Answer::reply)
         .filter(reply -> reply != null && !reply.getClusterId().isEmpty())
         .map(reply -> reply == null ? "" : reply.getClusterId())
         .distinct()
         .collect(Collectors.joining(","));
   }
 
-  private static long term(List<ReplicaCalls.Answer> answers) {
+  private static long term(List<MetaReplicaClient.Answer> answers) {
     return answers.stream()
         .mapToLong(answer -> answer.reply() == null ? 0 : answer.reply().getTerm())
         .max()
@@ -129,7 +131,7 @@ final class MetaStatusCommand implements Callable<Integer> {
   }
 
   private static Map<String, @Nullable Object> describe(
-      ReplicaCalls.Answer answer, List<ReplicaCalls.Answer> all) {
+      MetaReplicaClient.Answer answer, List<MetaReplicaClient.Answer> all) {
     Map<String, @Nullable Object> one = new LinkedHashMap<>();
     AdministrationReply reply = answer.reply();
     one.put("id", (long) answer.id());
@@ -153,7 +155,7 @@ final class MetaStatusCommand implements Callable<Integer> {
     return one;
   }
 
-  private static String role(ReplicaCalls.Answer answer, List<ReplicaCalls.Answer> all) {
+  private static String role(MetaReplicaClient.Answer answer, List<MetaReplicaClient.Answer> all) {
     if (answer.reply() == null) {
       return "unknown";
     }
@@ -161,7 +163,7 @@ final class MetaStatusCommand implements Callable<Integer> {
       return "waiting";
     }
     boolean member =
-        ReplicaCalls.voters(all).stream()
+        MetaReplicaClient.voters(all).stream()
             .map(ReplicaAddress::getId)
             .anyMatch(voter -> voter == answer.id());
     if (!member) {
@@ -171,16 +173,16 @@ final class MetaStatusCommand implements Callable<Integer> {
   }
 
   /** A replica that refuses the secret is not down. */
-  private static String whyUnknown(List<ReplicaCalls.Answer> answers) {
-    return Arrays.stream(Refusal.values())
-        .map(Refusal::toClient)
+  private static String whyUnknown(List<MetaReplicaClient.Answer> answers) {
+    return Arrays.stream(RefusalReason.values())
+        .map(RefusalReason::toClient)
         .filter(why -> answers.stream().anyMatch(answer -> answer.error().contains(why)))
         .findFirst()
         .map(why -> "(not known: the service refuses this command; " + why + ")")
         .orElse("(not known: no replica answers)");
   }
 
-  private static void print(List<ReplicaCalls.Answer> answers, PrintWriter out) {
+  private static void print(List<MetaReplicaClient.Answer> answers, PrintWriter out) {
     String cluster = clusterId(answers);
     boolean answered = answers.stream().anyMatch(answer -> answer.reply() != null);
     String without = answered ? "(not founded)" : whyUnknown(answers);
@@ -188,12 +190,12 @@ final class MetaStatusCommand implements Callable<Integer> {
     StatusText.line(
         out,
         "leader",
-        ReplicaCalls.leader(answers)
+        MetaReplicaClient.leader(answers)
                 .map(leader -> "replica " + leader.id() + " at " + Addresses.text(leader.address()))
                 .orElse(answered ? "none" : "not known")
             + ", term "
             + term(answers));
-    for (ReplicaCalls.Answer answer : answers) {
+    for (MetaReplicaClient.Answer answer : answers) {
       AdministrationReply reply = answer.reply();
       String trouble = reply == null ? "does not answer: " + answer.error() : reply.getTrouble();
       if (!trouble.isEmpty()) {
@@ -202,10 +204,10 @@ final class MetaStatusCommand implements Callable<Integer> {
       }
     }
     out.println();
-    table(answers).lines(Screen.ofOutput()).forEach(out::println);
+    table(answers).lines(OutputWidth.ofOutput()).forEach(out::println);
   }
 
-  private static Table table(List<ReplicaCalls.Answer> answers) {
+  private static Table table(List<MetaReplicaClient.Answer> answers) {
     Table table =
         new Table(
             text("id"),
@@ -217,7 +219,7 @@ final class MetaStatusCommand implements Callable<Integer> {
             number("snapshot").optional(1),
             number("log size").optional(2),
             text("version"));
-    for (ReplicaCalls.Answer answer : answers) {
+    for (MetaReplicaClient.Answer answer : answers) {
       AdministrationReply reply = answer.reply();
       String id = answer.id() == 0 ? "?" : Integer.toString(answer.id());
       String address = Addresses.text(answer.address());
@@ -232,7 +234,7 @@ final class MetaStatusCommand implements Callable<Integer> {
             reply.getAppliedIndex(),
             reply.getLastLogIndex(),
             reply.getSnapshotIndex(),
-            Sizes.format(reply.getLogBytes()),
+            SizeFormat.format(reply.getLogBytes()),
             StatusText.version(reply.getVersion()));
       }
     }

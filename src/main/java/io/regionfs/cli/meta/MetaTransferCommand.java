@@ -2,8 +2,8 @@ package io.regionfs.cli.meta;
 
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.admin.ReplicaCalls;
-import io.regionfs.daemon.meta.ReplicaAddresses;
+import io.regionfs.daemon.admin.MetaReplicaClient;
+import io.regionfs.daemon.meta.MetaReplicaAddresses;
 import io.regionfs.proto.Administration;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -25,7 +25,7 @@ import picocli.CommandLine.Parameters;
       "%nThe service pauses for a fraction of a second.%n"
     })
 final class MetaTransferCommand implements Callable<Integer> {
-  @Mixin private final ReplicaAccess access = new ReplicaAccess();
+  @Mixin private final MetaReplicaAccess access = new MetaReplicaAccess();
 
   @Parameters(
       index = "0",
@@ -34,7 +34,11 @@ final class MetaTransferCommand implements Callable<Integer> {
       description = "The new leader. Default: any other replica.")
   private String replica = "";
 
-  @Parameters(index = "1", arity = "0..1", paramLabel = "DIR", description = ReplicaAccess.MOUNT)
+  @Parameters(
+      index = "1",
+      arity = "0..1",
+      paramLabel = "DIR",
+      description = MetaReplicaAccess.MOUNT)
   private @Nullable Path directory;
 
   @Override
@@ -46,38 +50,40 @@ final class MetaTransferCommand implements Callable<Integer> {
       directory = Path.of(replica); // the ID was left out
       replica = "";
     }
-    int id = access.parsed(() -> replica.isEmpty() ? 0 : ReplicaAddresses.id(replica));
+    int id = access.parsed(() -> replica.isEmpty() ? 0 : MetaReplicaAddresses.id(replica));
     return access.use(directory, replicas -> transfer(replicas, id));
   }
 
-  private int transfer(ReplicaCalls replicas, int id) throws InterruptedException {
-    List<ReplicaCalls.Answer> answers = replicas.status();
-    int old = ReplicaCalls.needLeader(answers).id();
+  private int transfer(MetaReplicaClient replicas, int id) throws InterruptedException {
+    List<MetaReplicaClient.Answer> answers = replicas.status();
+    int old = MetaReplicaClient.needLeader(answers).id();
     if (id != 0) {
       check(answers, id);
-    } else if (ReplicaCalls.voters(answers).size() == 1) {
+    } else if (MetaReplicaClient.voters(answers).size() == 1) {
       throw new CommandException("replica " + old + " is the only one");
     }
-    new ReplicaChange(replicas, access.out())
+    new MetaMembershipChange(replicas, access.out())
         .carryOut(
             "replica " + old + " hands over" + (id == 0 ? "" : " to replica " + id),
             Administration.newBuilder().setTransfer(id),
-            now -> isDone(ReplicaCalls.leader(now), old, id));
-    access.out().println("replica " + ReplicaCalls.needLeader(replicas.status()).id() + " leads");
+            now -> isDone(MetaReplicaClient.leader(now), old, id));
+    access
+        .out()
+        .println("replica " + MetaReplicaClient.needLeader(replicas.status()).id() + " leads");
     access.out().flush();
     return ExitCodes.DONE;
   }
 
-  private static boolean isDone(Optional<ReplicaCalls.Answer> leader, int old, int wanted) {
+  private static boolean isDone(Optional<MetaReplicaClient.Answer> leader, int old, int wanted) {
     return leader.isPresent()
         && (wanted == 0 ? leader.get().id() != old : leader.get().id() == wanted);
   }
 
-  private static void check(List<ReplicaCalls.Answer> answers, int id) {
-    if (ReplicaCalls.voters(answers).stream().noneMatch(voter -> voter.getId() == id)) {
+  private static void check(List<MetaReplicaClient.Answer> answers, int id) {
+    if (MetaReplicaClient.voters(answers).stream().noneMatch(voter -> voter.getId() == id)) {
       throw new CommandException("replica " + id + " is not a member: see 'regionfs meta status'");
     }
-    Optional<ReplicaCalls.Answer> heir = ReplicaCalls.byId(answers, id);
+    Optional<MetaReplicaClient.Answer> heir = MetaReplicaClient.byId(answers, id);
     if (heir.isEmpty() || heir.get().reply() == null) {
       throw new CommandException("replica " + id + " does not answer, so it cannot lead");
     }

@@ -8,7 +8,7 @@ import io.regionfs.daemon.SecretDecision;
 import io.regionfs.daemon.Supervisor;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.options.NodeOptions;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.kubernetes.Api;
 import io.regionfs.kubernetes.ChartPod;
@@ -153,7 +153,7 @@ public final class CsiCommand implements Runnable {
   }
 
   private static HostMount hostMount(NodeOptions options) {
-    RunningMounts running = new RunningMounts(Directories.ofThisProcess().runtime());
+    RunningMounts running = new RunningMounts(DefaultDirectories.ofThisProcess().runtime());
     return new HostMount(
         options.mountPoint(),
         Objects.requireNonNull(options.name()),

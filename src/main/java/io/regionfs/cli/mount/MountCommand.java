@@ -23,14 +23,14 @@ import io.regionfs.cli.process.PageAnnouncement;
 import io.regionfs.cli.process.ThisProgram;
 import io.regionfs.client.Addresses;
 import io.regionfs.client.ServiceProbe;
-import io.regionfs.daemon.Launch;
+import io.regionfs.daemon.LaunchSpec;
 import io.regionfs.daemon.Node;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.options.HugePageUse;
 import io.regionfs.daemon.options.MountFlags;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.daemon.options.UnknownMountOptionException;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.daemon.state.LogoutCleanup;
 import io.regionfs.daemon.state.MountDirectory;
 import io.regionfs.daemon.state.RunningMounts;
@@ -257,22 +257,22 @@ public final class MountCommand implements Callable<Integer> {
   @Option(names = BackgroundProcess.OPTION, hidden = true)
   private boolean inBackground;
 
-  @Option(names = Launch.WAITER, hidden = true)
+  @Option(names = LaunchSpec.WAITER, hidden = true)
   private long waiter;
 
-  @Option(names = Launch.AFTER_CRASH, hidden = true)
+  @Option(names = LaunchSpec.AFTER_CRASH, hidden = true)
   private boolean afterCrash;
 
-  @Option(names = Launch.AFTER_HANDOVER, hidden = true)
+  @Option(names = LaunchSpec.AFTER_HANDOVER, hidden = true)
   private long recordsVersion;
 
   @Option(
-      names = Launch.REPLICA_WORD,
+      names = LaunchSpec.REPLICA_WORD,
       hidden = true,
-      parameterConsumer = NodeWithReplica.Word.class)
+      parameterConsumer = NodeWithMetaReplica.Word.class)
   private List<String> replicaWords = new ArrayList<>();
 
-  @Option(names = Launch.AWAIT_SERVICE, hidden = true)
+  @Option(names = LaunchSpec.AWAIT_SERVICE, hidden = true)
   private boolean awaitsService;
 
   @Override
@@ -281,7 +281,7 @@ public final class MountCommand implements Callable<Integer> {
     if (!Architecture.refusal().isEmpty()) {
       throw new CommandException(Architecture.refusal());
     }
-    Path state = Directories.makePrivate(node.stateDirectory());
+    Path state = DefaultDirectories.makePrivate(node.stateDirectory());
     String logout = inBackground || waiter != 0 ? "" : LogoutCleanup.warningFor(node);
     if (!logout.isEmpty()) {
       say(logout);
@@ -313,8 +313,8 @@ public final class MountCommand implements Callable<Integer> {
 
   private int serve(NodeOptions node, Path state) throws InterruptedException {
     boolean first = !inBackground && waiter == 0;
-    Launch launch =
-        new Launch(
+    LaunchSpec launch =
+        new LaunchSpec(
             ThisProgram.words(),
             inBackground,
             first ? ProcessHandle.current().pid() : waiter,
@@ -330,12 +330,12 @@ public final class MountCommand implements Callable<Integer> {
     return DaemonRunner.run(
         replicaWords.isEmpty()
             ? alone
-            : () -> NodeWithReplica.start(replicaWords, node.mountPoint(), alone),
+            : () -> NodeWithMetaReplica.start(replicaWords, node.mountPoint(), alone),
         inBackground,
         state);
   }
 
-  private Node start(NodeOptions node, Launch launch) throws IOException, InterruptedException {
+  private Node start(NodeOptions node, LaunchSpec launch) throws IOException, InterruptedException {
     if (recordsVersion != 0) {
       MountRecords.requireKnown(recordsVersion);
     }
@@ -358,8 +358,8 @@ public final class MountCommand implements Callable<Integer> {
   }
 
   NodeOptions nodeOptions() {
-    Directories directories = Directories.ofThisProcess();
-    Path mountPoint = Directories.mountPoint(directory, MountTable.now());
+    DefaultDirectories directories = DefaultDirectories.ofThisProcess();
+    Path mountPoint = DefaultDirectories.mountPoint(directory, MountTable.now());
     try {
       HostFeatures.checkEnvironment();
       if (lifetime != null) {

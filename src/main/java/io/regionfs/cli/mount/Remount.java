@@ -4,8 +4,8 @@ import io.regionfs.caching.disk.DiskOptions;
 import io.regionfs.cli.options.ValueSyntax;
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.options.GenericMountOptions;
 import io.regionfs.daemon.options.MountFlags;
-import io.regionfs.daemon.options.MountWords;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.fs.options.Coherence;
 import io.regionfs.net.verbs.disni.Pinning;
@@ -43,7 +43,7 @@ public final class Remount {
   public static NodeOptions of(List<String> commandLine, List<String> changes) {
     NodeOptions before = parse(commandLine);
     List<String> words = new ArrayList<>(commandLine);
-    for (String change : MountWords.split(changes)) {
+    for (String change : GenericMountOptions.split(changes)) {
       if (!OF_MOUNT_TABLE.matcher(change).matches()) {
         words.addAll(words.size() - 2, List.of("-o", change)); // before "--" and the directory
       }

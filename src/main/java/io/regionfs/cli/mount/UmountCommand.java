@@ -12,15 +12,15 @@ import io.regionfs.cli.output.Reporters;
 import io.regionfs.cli.output.WorkDisplay;
 import io.regionfs.cli.placement.DrainCommand;
 import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.CommandHints;
 import io.regionfs.daemon.admin.ControlCommand;
 import io.regionfs.daemon.admin.HostDrain;
 import io.regionfs.daemon.admin.MoveOutcome;
-import io.regionfs.daemon.admin.Program;
-import io.regionfs.daemon.state.Checkpointer;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.daemon.state.Discarding;
 import io.regionfs.daemon.state.KeptFiles;
 import io.regionfs.daemon.state.LongWork;
+import io.regionfs.daemon.state.MemoryImageStore;
 import io.regionfs.daemon.state.MountedNodes;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.jobs.Maintenance;
@@ -113,7 +113,7 @@ public final class UmountCommand implements Callable<Integer> {
       throw WrongUsage.of(spec, "--state-dir needs --discard");
     }
     MountTable mounts = MountTable.now();
-    Path mountPoint = Directories.mountPoint(directory, mounts);
+    Path mountPoint = DefaultDirectories.mountPoint(directory, mounts);
     RunningMounts running = RunningMounts.ofThisUser();
     Optional<RunningMounts.Entry> node =
         new MountedNodes(running).at(mountPoint).filter(found -> found.start() != 0);
@@ -188,7 +188,7 @@ public final class UmountCommand implements Callable<Integer> {
 
   private void awaitEnd(RunningMounts.Entry node) throws InterruptedException {
     if (discard) {
-      Checkpointer.unwanted(node.stateDirectory());
+      MemoryImageStore.unwanted(node.stateDirectory());
     }
     MountRemoval.awaitEnd(node, DEADLINE, new WorkDisplay(node.stateDirectory(), this::warn));
   }
@@ -238,7 +238,7 @@ public final class UmountCommand implements Callable<Integer> {
     }
     Path state =
         stateDirectory == null
-            ? Directories.ofThisProcess().state(mountPoint)
+            ? DefaultDirectories.ofThisProcess().state(mountPoint)
             : stateDirectory.toAbsolutePath().normalize();
     say(discard(state, null));
   }
@@ -267,17 +267,18 @@ public final class UmountCommand implements Callable<Integer> {
       note(node);
     }
     List<Object> free = new ArrayList<>(List.of("umount", "--discard", node.mountPoint()));
-    if (!state.equals(Directories.ofThisProcess().state(node.mountPoint()))) {
+    if (!state.equals(DefaultDirectories.ofThisProcess().state(node.mountPoint()))) {
       free.addAll(List.of("--state-dir", state));
     }
     String way =
         Deployments.remount(node)
             .map(command -> "; to mount again, run: " + command)
-            .orElse("; mount again to use them, or free them: " + Program.command(free.toArray()));
+            .orElse(
+                "; mount again to use them, or free them: " + CommandHints.command(free.toArray()));
     if (!ended) {
       say("its process was killed: its files are kept in " + node.memoryDirectory() + way);
     } else {
-      KeptFiles.in(state).ifPresent(kept -> say(kept.text() + Checkpointer.text(state) + way));
+      KeptFiles.in(state).ifPresent(kept -> say(kept.text() + MemoryImageStore.text(state) + way));
       LongWork last = LongWork.in(state);
       if (last.failed()) {
         throw new CommandException(last.text());
@@ -294,7 +295,10 @@ public final class UmountCommand implements Callable<Integer> {
       KeptFiles.noteOfKilled(node.stateDirectory(), node.memoryDirectory());
     } catch (IOException e) {
       throw new CommandException(
-          "cannot note what is kept in " + node.memoryDirectory() + ": " + Directories.explain(e),
+          "cannot note what is kept in "
+              + node.memoryDirectory()
+              + ": "
+              + DefaultDirectories.explain(e),
           e);
     }
   }
@@ -306,7 +310,7 @@ public final class UmountCommand implements Callable<Integer> {
       Files.deleteIfExists(running.watchdogNote(node.mountPoint()));
     } catch (IOException e) {
       throw new CommandException(
-          "cannot clean up after process " + node.pid() + ": " + Directories.reason(e), e);
+          "cannot clean up after process " + node.pid() + ": " + DefaultDirectories.reason(e), e);
     }
   }
 

@@ -2,7 +2,7 @@ package io.regionfs.cli.options;
 
 import io.regionfs.base.posix.memory.MemoryGroup;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,7 +21,7 @@ public final class Capacities {
     try {
       return MemoryGroup.capacity(root);
     } catch (IOException e) {
-      throw new CommandException(Directories.explain(e) + ": give a size such as 4G", e);
+      throw new CommandException(DefaultDirectories.explain(e) + ": give a size such as 4G", e);
     }
   }
 
@@ -36,7 +36,7 @@ public final class Capacities {
     try {
       return Files.getFileStore(existing).getTotalSpace();
     } catch (IOException e) {
-      throw new CommandException(path + ": " + Directories.reason(e), e);
+      throw new CommandException(path + ": " + DefaultDirectories.reason(e), e);
     }
   }
 }

@@ -1,6 +1,6 @@
 package io.regionfs.cli.options;
 
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.caching.disk.DiskDirectory;
 import io.regionfs.caching.disk.Medium;
 import io.regionfs.daemon.admin.CommandException;
@@ -56,7 +56,7 @@ public final class DiskCacheCheck {
           "other users have access to " + examined.exposed(),
           "give it mode 700, as a mount does when it uses the directory");
     }
-    return Finding.ok(NAME, directory + ", " + Sizes.format(examined.freeBytes()) + " free");
+    return Finding.ok(NAME, directory + ", " + SizeFormat.format(examined.freeBytes()) + " free");
   }
 
   private static Finding unusable(Path directory, @Nullable String why) {

@@ -1,6 +1,6 @@
 package io.regionfs.cli.options;
 
-import io.regionfs.daemon.options.MountWords;
+import io.regionfs.daemon.options.GenericMountOptions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -28,7 +28,7 @@ public final class LongOptionsInLists implements IParameterPreprocessor {
     }
     List<String> rest = new ArrayList<>();
     List<String> found = new ArrayList<>();
-    for (String word : MountWords.split(List.of(arguments.pop()))) {
+    for (String word : GenericMountOptions.split(List.of(arguments.pop()))) {
       (isLongOption(word, command) ? found : rest).add(word);
     }
     for (String word : found) {

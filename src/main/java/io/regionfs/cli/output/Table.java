@@ -65,7 +65,7 @@ public final class Table {
   }
 
   /** The titles, then a line for each row. */
-  public List<String> lines(Screen screen) {
+  public List<String> lines(OutputWidth outputWidth) {
     int[] widths = IntStream.range(0, columns.size()).map(this::width).toArray();
     List<Integer> shown = new ArrayList<>(IntStream.range(0, widths.length).boxed().toList());
     shown.removeIf(column -> columns.get(column).rank < 0);
@@ -76,7 +76,7 @@ public final class Table {
             .toList();
     for (Integer column : optional) {
       int width = shown.stream().mapToInt(one -> widths[one] + gap.length()).sum() - gap.length();
-      if (width > screen.columns()) {
+      if (width > outputWidth.columns()) {
         shown.remove(/* element */ column);
       }
     }

@@ -1,7 +1,7 @@
 package io.regionfs.cli.persist;
 
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -109,7 +109,7 @@ final class ArchiveFile implements AutoCloseable {
         Files.deleteIfExists(part);
       }
     } catch (IOException e) {
-      failure = Directories.explain(e);
+      failure = DefaultDirectories.explain(e);
     }
     if (failure != null) {
       System.err.println("A part of an archive is left: " + failure);

@@ -1,7 +1,7 @@
 package io.regionfs.cli.persist;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.copy.archive.Progress;
@@ -46,7 +46,7 @@ final class ArchiveReport implements AutoCloseable {
       while (true) {
         Thread.sleep(PAUSE_MILLIS);
         long perSecond = (long) (progress.bytes() / seconds());
-        err.print(CLEAR_LINE + amount() + ", " + Sizes.format(perSecond) + "/s");
+        err.print(CLEAR_LINE + amount() + ", " + SizeFormat.format(perSecond) + "/s");
         err.flush();
       }
     } catch (InterruptedException e) {
@@ -57,7 +57,7 @@ final class ArchiveReport implements AutoCloseable {
 
   /** How much has been done. */
   String amount() {
-    return Counts.files(files.getAsLong()) + ", " + Sizes.format(progress.bytes());
+    return CountFormat.files(files.getAsLong()) + ", " + SizeFormat.format(progress.bytes());
   }
 
   /**
@@ -91,7 +91,8 @@ final class ArchiveReport implements AutoCloseable {
     if (!problems.isEmpty()) {
       long hurt = problems.stream().map(Progress.Problem::file).distinct().count();
       throw new CommandException(
-          Counts.of(hurt, "file is", "files are") + " missing or incomplete: see the lines above");
+          CountFormat.of(hurt, "file is", "files are")
+              + " missing or incomplete: see the lines above");
     }
   }
 

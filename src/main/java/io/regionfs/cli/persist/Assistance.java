@@ -4,8 +4,8 @@ import io.regionfs.cli.options.BucketWriteOptions;
 import io.regionfs.cli.options.ValueSyntax;
 import io.regionfs.copy.persist.Copier;
 import io.regionfs.copy.persist.Generation;
-import io.regionfs.copy.persist.Target;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.copy.persist.PersistTarget;
+import io.regionfs.daemon.state.DefaultDirectories;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.Writer;
@@ -55,12 +55,12 @@ public record Assistance(Runnable onReady, Consumer<String> warnings, CountDownL
     CommandLine command = ValueSyntax.applyTo(new CommandLine(buckets));
     command.setErr(new PrintWriter(Writer.nullWriter()));
     command.parseArgs(bucketOptions.toArray(String[]::new));
-    try (Target opened = Targets.open(target, buckets, command.getCommandSpec())) {
+    try (PersistTarget opened = PersistTargets.open(target, buckets, command.getCommandSpec())) {
       run(directory, opened);
     }
   }
 
-  void run(Path directory, Target target) throws IOException, InterruptedException {
+  void run(Path directory, PersistTarget target) throws IOException, InterruptedException {
     var _ = Generation.numbers(target);
     try (Copier copier = new Copier(directory, target)) {
       try {
@@ -75,7 +75,8 @@ public record Assistance(Runnable onReady, Consumer<String> warnings, CountDownL
           hasFailed = false;
         } catch (IOException e) {
           if (!hasFailed) {
-            warnings.accept("warning: cannot take orders for now: " + Directories.explain(e));
+            warnings.accept(
+                "warning: cannot take orders for now: " + DefaultDirectories.explain(e));
           }
           hasFailed = true;
         }

@@ -1,19 +1,19 @@
 package io.regionfs.cli.persist;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.cli.options.BucketWriteOptions;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.JsonOption;
-import io.regionfs.cli.output.Screen;
+import io.regionfs.cli.output.OutputWidth;
 import io.regionfs.cli.output.Table;
 import io.regionfs.copy.persist.Claim;
 import io.regionfs.copy.persist.Generation;
-import io.regionfs.copy.persist.History;
 import io.regionfs.copy.persist.Manifest;
+import io.regionfs.copy.persist.PersistTarget;
 import io.regionfs.copy.persist.Restore;
-import io.regionfs.copy.persist.Stability;
-import io.regionfs.copy.persist.Target;
+import io.regionfs.copy.persist.Resumability;
+import io.regionfs.copy.persist.ResumabilityHistory;
 import io.regionfs.daemon.admin.CommandException;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -81,7 +81,7 @@ public final class GenerationsCommand implements Callable<Integer> {
       @Nullable String directory,
       String state,
       String reason) {
-    static Row of(Manifest one, Stability stability) {
+    static Row of(Manifest one, Resumability resumability) {
       return new Row(
           one.generation(),
           one.header().time().truncatedTo(ChronoUnit.SECONDS).toString(),
@@ -91,9 +91,9 @@ public final class GenerationsCommand implements Callable<Integer> {
           one.tornPaths(),
           one.key(),
           one.directory().orElse(null),
-          stability.word(),
+          resumability.word(),
           one.assessment()
-              .filter(then -> then.stability() == stability)
+              .filter(then -> then.stability() == resumability)
               .map(Manifest.Assessment::reason)
               .orElse(""));
     }
@@ -105,12 +105,13 @@ public final class GenerationsCommand implements Callable<Integer> {
       throw new ParameterException(
           Objects.requireNonNull(spec).commandLine(), "--without needs --resume-from N");
     }
-    try (Target opened = Targets.open(target, buckets, Objects.requireNonNull(spec))) {
+    try (PersistTarget opened =
+        PersistTargets.open(target, buckets, Objects.requireNonNull(spec))) {
       if (resumeFrom != null) {
         promote(opened, resumeFrom);
       }
       Listing listing = new Listing(opened.toString(), new ArrayList<>(), new ArrayList<>());
-      History history = new History(opened);
+      ResumabilityHistory history = new ResumabilityHistory(opened);
       for (long number : Generation.numbers(opened)) {
         Generation.read(opened, number).ifPresent(one -> add(one, history, listing));
       }
@@ -147,7 +148,7 @@ public final class GenerationsCommand implements Callable<Integer> {
     Objects.requireNonNull(spec).commandLine().getErr().println(line);
   }
 
-  private void promote(Target opened, long number) throws IOException, InterruptedException {
+  private void promote(PersistTarget opened, long number) throws IOException, InterruptedException {
     PrintWriter err = Objects.requireNonNull(spec).commandLine().getErr();
     try (Claim claim = new Claim(opened, Path.of("/dev/null"), Claim.PATIENCE)) {
       claim.requireFree(err::println);
@@ -158,7 +159,7 @@ public final class GenerationsCommand implements Callable<Integer> {
     }
   }
 
-  private static void add(Generation generation, History history, Listing listing) {
+  private static void add(Generation generation, ResumabilityHistory history, Listing listing) {
     generation
         .manifest()
         .map(one -> Row.of(one, history.stabilityOf(one)))
@@ -184,11 +185,11 @@ public final class GenerationsCommand implements Callable<Integer> {
       table.row(
           row.generation,
           row.time,
-          Counts.format(row.files),
-          Sizes.format(row.bytes),
+          CountFormat.format(row.files),
+          SizeFormat.format(row.bytes),
           location,
           row.state);
     }
-    table.lines(Screen.ofOutput()).forEach(out::println);
+    table.lines(OutputWidth.ofOutput()).forEach(out::println);
   }
 }

@@ -1,18 +1,18 @@
 package io.regionfs.cli.persist;
 
-import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.CountFormat;
 import io.regionfs.base.model.UserInput;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.cli.options.BucketOptions;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.copy.archive.ArchiveSource;
 import io.regionfs.copy.archive.Progress;
 import io.regionfs.copy.archive.TreeLoader;
+import io.regionfs.copy.persist.PersistTarget;
 import io.regionfs.copy.persist.Restore;
-import io.regionfs.copy.persist.Target;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import java.io.FileDescriptor;
 import java.io.FileInputStream;
 import java.io.IOException;
@@ -108,7 +108,7 @@ public final class LoadCommand implements Callable<Integer> {
         report.printProblems();
         throw new CommandException(
             "%s was not loaded completely: %s (loaded: %s)"
-                .formatted(source, Directories.explain(e), report.amount()),
+                .formatted(source, DefaultDirectories.explain(e), report.amount()),
             e);
       }
     }
@@ -117,7 +117,7 @@ public final class LoadCommand implements Callable<Integer> {
 
   /** Empty if the source is a target. */
   private Optional<Path> archive(CommandLine command) {
-    if (generation != null || Targets.isUrl(source)) {
+    if (generation != null || PersistTargets.isUrl(source)) {
       return Optional.empty();
     }
     try {
@@ -129,7 +129,7 @@ public final class LoadCommand implements Callable<Integer> {
   }
 
   private long loadGeneration(CommandSpec command, Progress progress) throws IOException {
-    try (Target target = Targets.open(source, buckets, command)) {
+    try (PersistTarget target = PersistTargets.open(source, buckets, command)) {
       Optional<Restore> restore =
           Restore.of(
               target, generation == null ? OptionalLong.empty() : OptionalLong.of(generation));
@@ -146,7 +146,7 @@ public final class LoadCommand implements Callable<Integer> {
   }
 
   private void loadArchive(Path archive, Progress progress) throws IOException {
-    try (TreeLoader loader = new TreeLoader(NativeText.of(directory), overwrite, progress)) {
+    try (TreeLoader loader = new TreeLoader(RawNames.of(directory), overwrite, progress)) {
       if (archive.toString().equals("-")) {
         loader.load(new FileInputStream(FileDescriptor.in).getChannel(), sourceOf(STDIN));
       } else {
@@ -177,15 +177,12 @@ public final class LoadCommand implements Callable<Integer> {
   private void requireAbsent(List<String> present, String whole) {
     if (!present.isEmpty()) {
       String some =
-          present.stream()
-              .limit(MOST_SHOWN)
-              .map(NativeText::shown)
-              .collect(Collectors.joining(", "));
+          present.stream().limit(MOST_SHOWN).map(RawNames::shown).collect(Collectors.joining(", "));
       throw new CommandException(
           "%s has %s of the %s already, and nothing was loaded: %s%s: --overwrite replaces"
                   .formatted(
                       directory,
-                      Counts.files(present.size()),
+                      CountFormat.files(present.size()),
                       whole,
                       some,
                       present.size() > MOST_SHOWN ? ", …" : "")

@@ -6,8 +6,8 @@ import io.regionfs.copy.persist.Manifest;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.admin.ControlClient;
 import io.regionfs.daemon.admin.ControlCommand;
-import io.regionfs.daemon.admin.Persisted;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.admin.PersistStatus;
+import io.regionfs.daemon.state.DefaultDirectories;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.concurrent.Semaphore;
@@ -68,23 +68,23 @@ final class PersistBeacon implements AutoCloseable {
   }
 
   /** The newest generation and failure, with the directory's path on this host. */
-  Persisted now() {
+  PersistStatus now() {
     return describe(directory.toString());
   }
 
-  private Persisted describe(String path) {
+  private PersistStatus describe(String path) {
     Generation last = newest;
     return last == null
-        ? new Persisted("", path, target, 0, 0, 0, 0, "", failure)
-        : new Persisted(
+        ? new PersistStatus("", path, target, 0, 0, 0, 0, "", failure)
+        : new PersistStatus(
             "", path, target, last.number, last.time, last.files, last.bytes, last.state, failure);
   }
 
   private void reportUntilEnd() {
     try {
-      Path real = Directories.resolved(directory.toAbsolutePath());
+      Path real = DefaultDirectories.resolved(directory.toAbsolutePath());
       for (boolean isLast = false; !isLast; ) {
-        var _ = changes.tryAcquire(Persisted.PERIOD.toMillis(), TimeUnit.MILLISECONDS);
+        var _ = changes.tryAcquire(PersistStatus.PERIOD.toMillis(), TimeUnit.MILLISECONDS);
         changes.drainPermits();
         isLast = ended;
         report(real, isLast);
@@ -99,8 +99,8 @@ final class PersistBeacon implements AutoCloseable {
     try {
       ControlClient node = MountedPath.nodeAbove(real).control();
       byte[] path = node.pathInMount(real).getBytes(StandardCharsets.ISO_8859_1);
-      Persisted persisted = describe(new String(path, StandardCharsets.UTF_8));
-      var _ = node.ask(ControlCommand.PERSISTING, new Persisted.Report(persisted, isLast));
+      PersistStatus persistStatus = describe(new String(path, StandardCharsets.UTF_8));
+      var _ = node.ask(ControlCommand.PERSISTING, new PersistStatus.Report(persistStatus, isLast));
     } catch (CommandException e) {
       // The directory is in no mount of this user, or its node is older or restarts.
       LOG.debug("The passes of {} are not reported: {}", directory, e.getMessage());

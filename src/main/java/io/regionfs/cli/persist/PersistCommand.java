@@ -5,10 +5,10 @@ import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.cli.options.BucketWriteOptions;
 import io.regionfs.copy.archive.Exclusions;
 import io.regionfs.copy.persist.Claim;
+import io.regionfs.copy.persist.PersistTarget;
 import io.regionfs.copy.persist.Persister;
-import io.regionfs.copy.persist.Target;
 import io.regionfs.daemon.admin.Json;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -125,14 +125,14 @@ public final class PersistCommand implements Callable<Integer> {
         requireNoPassOptions(command);
       }
       interval = Optional.ofNullable(every).map(text -> Schedule.interval("--every", text));
-      if (!assist && !Targets.isUrl(target)) {
+      if (!assist && !PersistTargets.isUrl(target)) {
         requireApart(UserInput.path(target));
       }
     } catch (IllegalArgumentException e) {
       throw new ParameterException(command.commandLine(), e.getMessage(), e);
     }
     if (assist) {
-      try (Target opened = Targets.open(target, buckets, command)) {
+      try (PersistTarget opened = PersistTargets.open(target, buckets, command)) {
         PrintWriter out = command.commandLine().getOut();
         Runnable onReady =
             () -> {
@@ -144,7 +144,7 @@ public final class PersistCommand implements Callable<Integer> {
       return 0;
     }
     Schedule.Output output = new Schedule.Output(this::print, this::warn, "--exclude");
-    try (Target opened = Targets.open(target, buckets, command);
+    try (PersistTarget opened = PersistTargets.open(target, buckets, command);
         Claim claim = new Claim(opened, directory, Claim.PATIENCE);
         Schedule schedule = new Schedule(directory, opened, options, output)) {
       if (!force) {
@@ -175,7 +175,7 @@ public final class PersistCommand implements Callable<Integer> {
 
   private void requireApart(Path given) throws IOException {
     Path from = directory.toRealPath();
-    Path to = Directories.resolved(given.toAbsolutePath());
+    Path to = DefaultDirectories.resolved(given.toAbsolutePath());
     Path shortLived =
         MountTable.now()
             .above(from)

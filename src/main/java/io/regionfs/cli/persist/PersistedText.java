@@ -1,9 +1,9 @@
 package io.regionfs.cli.persist;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.base.posix.TerminalText;
-import io.regionfs.daemon.admin.Persisted;
+import io.regionfs.daemon.admin.PersistStatus;
 import java.time.Duration;
 
 /** A persisted directory, as {@code status}, {@code top} and the summary of {@code run} show it. */
@@ -13,7 +13,7 @@ public final class PersistedText {
   /**
    * @param now in milliseconds since 1970
    */
-  public static String line(Persisted one, long now) {
+  public static String line(PersistStatus one, long now) {
     String generation =
         one.files() == 0
             ? "no files saved in " + one.target()
@@ -22,8 +22,8 @@ public final class PersistedText {
                     one.generation(),
                     one.target(),
                     Schedule.text(Duration.ofMillis(now - one.time())),
-                    Counts.files(one.files()),
-                    Sizes.format(one.bytes()),
+                    CountFormat.files(one.files()),
+                    SizeFormat.format(one.bytes()),
                     one.state());
     return TerminalText.escape(
         one.directory()

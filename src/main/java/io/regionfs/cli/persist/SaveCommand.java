@@ -1,11 +1,11 @@
 package io.regionfs.cli.persist;
 
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.copy.archive.Progress;
 import io.regionfs.copy.archive.TreeSaver;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.IOException;
@@ -68,7 +68,7 @@ public final class SaveCommand implements Callable<Integer> {
     boolean piped = archive.toString().equals("-");
     Progress progress = new Progress();
     try (ArchiveReport report = new ArchiveReport(progress, progress::inodes, err, json)) {
-      try (TreeSaver saver = new TreeSaver(NativeText.of(directory), progress)) {
+      try (TreeSaver saver = new TreeSaver(RawNames.of(directory), progress)) {
         if (piped) {
           FileChannel out = new FileOutputStream(FileDescriptor.out).getChannel();
           saver.save(out, null);
@@ -81,7 +81,7 @@ public final class SaveCommand implements Callable<Integer> {
       } catch (IOException e) {
         report.printProblems();
         throw new CommandException(
-            "%s was not saved: %s".formatted(directory, Directories.explain(e)), e);
+            "%s was not saved: %s".formatted(directory, DefaultDirectories.explain(e)), e);
       }
       report.print("Saved " + directory, piped ? err : spec.commandLine().getOut(), json);
     }
@@ -96,11 +96,11 @@ public final class SaveCommand implements Callable<Integer> {
       return;
     }
     try (ArchiveFile file = ArchiveFile.create(archive, overwrite)) {
-      saver.save(file.channel(), NativeText.of(file.part()));
+      saver.save(file.channel(), RawNames.of(file.part()));
       Path written = file.complete(saver.hasSavedAllBytes());
       if (!written.equals(file.target())) {
         progress.warning(
-            NativeText.of(archive),
+            RawNames.of(archive),
             "it stays as it was, because files are missing or incomplete: the new archive is "
                 + written);
       }

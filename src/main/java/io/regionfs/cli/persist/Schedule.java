@@ -1,24 +1,24 @@
 package io.regionfs.cli.persist;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.base.model.UserInput;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.copy.archive.Exclusions;
 import io.regionfs.copy.archive.FileChangedException;
 import io.regionfs.copy.archive.Progress;
 import io.regionfs.copy.persist.JobState;
 import io.regionfs.copy.persist.Manifest;
+import io.regionfs.copy.persist.PersistTarget;
 import io.regionfs.copy.persist.Persister;
 import io.regionfs.copy.persist.QuietRule;
 import io.regionfs.copy.persist.RefusedException;
 import io.regionfs.copy.persist.Restore;
-import io.regionfs.copy.persist.Stability;
-import io.regionfs.copy.persist.Target;
+import io.regionfs.copy.persist.Resumability;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.admin.Persisted;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.admin.PersistStatus;
+import io.regionfs.daemon.state.DefaultDirectories;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -68,7 +68,7 @@ public final class Schedule implements AutoCloseable {
   private static final int MOST_INTERVALS = 3;
 
   private final Path directory;
-  private final Target target;
+  private final PersistTarget target;
   private final Persister persister;
   private final Output output;
   private final PersistBeacon beacon;
@@ -113,7 +113,7 @@ public final class Schedule implements AutoCloseable {
       List<String> torn,
       String state) {
     public String text() {
-      String all = Counts.files(files) + ", " + Sizes.format(bytes);
+      String all = CountFormat.files(files) + ", " + SizeFormat.format(bytes);
       if (!changed) {
         return "%s is unchanged since generation %d of %s: %s"
             .formatted(directory, generation, target, all);
@@ -124,8 +124,8 @@ public final class Schedule implements AutoCloseable {
               generation,
               target,
               all,
-              Counts.files(sentFiles),
-              Sizes.format(sentBytes),
+              CountFormat.files(sentFiles),
+              SizeFormat.format(sentBytes),
               seconds,
               "; " + state,
               growing.isEmpty() ? "" : "; still growing: " + some(growing),
@@ -134,7 +134,7 @@ public final class Schedule implements AutoCloseable {
   }
 
   /** The caller closes the target. */
-  public Schedule(Path directory, Target target, Persister.Options options, Output output) {
+  public Schedule(Path directory, PersistTarget target, Persister.Options options, Output output) {
     this.directory = directory;
     this.target = target;
     this.persister = new Persister(directory, target, options);
@@ -192,7 +192,7 @@ public final class Schedule implements AutoCloseable {
   }
 
   /** The newest generation, and whether newer changes fail to reach the target. For any thread. */
-  public Persisted state() {
+  public PersistStatus state() {
     return beacon.now();
   }
 
@@ -340,7 +340,8 @@ public final class Schedule implements AutoCloseable {
         String time = text(Duration.ofNanos(System.nanoTime() - start));
         output.warnings.accept(
             "%s: sent %s of %s to %s in %s%s"
-                .formatted(lateness, Sizes.format(sent.bytes()), directory, target, time, age()));
+                .formatted(
+                    lateness, SizeFormat.format(sent.bytes()), directory, target, time, age()));
         if (sent.bytes() + sent.files() != done) {
           done = sent.bytes() + sent.files();
           advanced = System.nanoTime();
@@ -366,7 +367,7 @@ public final class Schedule implements AutoCloseable {
     Duration left =
         Duration.between(Instant.now(), last.manifest().header().time().plus(quiet.time()));
     if (hasJobEnded
-        || last.stability() != Stability.RECENT
+        || last.stability() != Resumability.RECENT
         || last.manifest().assessment().filter(one -> one.fallback() > 0).isEmpty()
         || left.compareTo(QuietRule.DEFAULT.time()) > 0) {
       return last;
@@ -385,15 +386,16 @@ public final class Schedule implements AutoCloseable {
           .formatted(failure.getMessage(), output.excludeOption);
     }
     if (failure instanceof IOException io) {
-      String cure = Target.isFull(io) ? ": make room in the target, or choose a larger one" : "";
-      return Directories.explain(io) + cure;
+      String cure =
+          PersistTarget.isFull(io) ? ": make room in the target, or choose a larger one" : "";
+      return DefaultDirectories.explain(io) + cure;
     }
     return "internal error: " + failure;
   }
 
   private Report report(Persister.Outcome outcome, Progress sent, long start) {
     awaitsQuiet = !outcome.stability().isWhole();
-    unread = outcome.unread().stream().map(NativeText::shown).toList();
+    unread = outcome.unread().stream().map(RawNames::shown).toList();
     doubt = outcome.doubt();
     Stream.concat(outcome.warnings().stream(), sent.warnings().stream())
         .map(Progress.Warning::text)

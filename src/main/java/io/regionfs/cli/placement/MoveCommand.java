@@ -1,14 +1,14 @@
 package io.regionfs.cli.placement;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.cli.lookup.BlockedArguments;
+import io.regionfs.base.model.CountFormat;
 import io.regionfs.cli.lookup.HostNames;
 import io.regionfs.cli.lookup.MountedPath;
+import io.regionfs.cli.lookup.UnavailablePathCheck;
 import io.regionfs.cli.output.ExitCodes;
 import io.regionfs.cli.output.JsonOption;
-import io.regionfs.daemon.admin.Blocked;
 import io.regionfs.daemon.admin.FileMover;
 import io.regionfs.daemon.admin.MoveOutcome;
+import io.regionfs.daemon.admin.UnavailablePath;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -55,12 +55,12 @@ public final class MoveCommand implements Callable<Integer> {
   @Override
   public Integer call() {
     PrintWriter err = Objects.requireNonNull(spec).commandLine().getErr();
-    List<Blocked> blocked = new ArrayList<>();
+    List<UnavailablePath> unavailable = new ArrayList<>();
     MoveOutcome outcome =
-        BlockedArguments.usable(paths, blocked::add).stream()
+        UnavailablePathCheck.usable(paths, unavailable::add).stream()
             .map(path -> move(path, err))
             .reduce(MoveOutcome.NONE, MoveOutcome::plus)
-            .plusBlocked(blocked);
+            .plusBlocked(unavailable);
     json.print(outcome, out -> out.println(summary(outcome)));
     outcome.requireSuccess(err, "the lines above say why");
     return ExitCodes.DONE;
@@ -72,8 +72,9 @@ public final class MoveCommand implements Callable<Integer> {
     String target = host.equals(EMPTIEST) ? "" : host;
     FileMover mover = new FileMover(found.node().control(), err);
     if (Files.isDirectory(found.path())) {
-      List<Blocked> blocked = found.tree().forEachInode(one -> mover.move(one, target, 0));
-      return mover.finish().plusBlocked(blocked);
+      List<UnavailablePath> unavailable =
+          found.tree().forEachInode(one -> mover.move(one, target, 0));
+      return mover.finish().plusBlocked(unavailable);
     }
     mover.move(found.path().toString(), found.inode(), target);
     return mover.finish();
@@ -87,7 +88,7 @@ public final class MoveCommand implements Callable<Integer> {
         + (outcome.partlyMoved() == 0
             ? ""
             : ", but only the first part of "
-                + Counts.of(outcome.partlyMoved(), "file that has", "files that have")
+                + CountFormat.of(outcome.partlyMoved(), "file that has", "files that have")
                 + " several: see 'regionfs region'");
   }
 }

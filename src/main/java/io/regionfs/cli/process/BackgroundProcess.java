@@ -2,9 +2,9 @@ package io.regionfs.cli.process;
 
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.processes.PrivateFiles;
-import io.regionfs.daemon.Launch;
+import io.regionfs.daemon.LaunchSpec;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import java.io.BufferedReader;
 import java.io.File;
 import java.io.IOException;
@@ -40,16 +40,16 @@ public final class BackgroundProcess {
   private static final long END_SECONDS = 30;
 
   /** Tells the process that it runs in the background. */
-  public static final String OPTION = Launch.IN_BACKGROUND;
+  public static final String OPTION = LaunchSpec.IN_BACKGROUND;
 
-  public static final String LOG_FILE = Launch.LOG_FILE;
+  public static final String LOG_FILE = LaunchSpec.LOG_FILE;
   private static final String STDERR_FILE = "stderr.log";
 
   /** Tells the launcher where to write that the JVM has run out of memory. */
   private static final String LOG_VARIABLE = "REGIONFS_BACKGROUND_LOG";
 
   private static final String READY = "ready";
-  private static final String FAILED = Launch.FAILED;
+  private static final String FAILED = LaunchSpec.FAILED;
 
   private BackgroundProcess() {}
 
@@ -95,7 +95,7 @@ public final class BackgroundProcess {
       Logging.makePrivate(stateDirectory.resolve(LOG_FILE));
       PrivateFiles.create(stateDirectory.resolve(STDERR_FILE));
     } catch (IOException e) {
-      LOG.warn("The logs cannot be made private: {}", Directories.explain(e));
+      LOG.warn("The logs cannot be made private: {}", DefaultDirectories.explain(e));
     }
   }
 

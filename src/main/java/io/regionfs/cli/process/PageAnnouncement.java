@@ -1,7 +1,7 @@
 package io.regionfs.cli.process;
 
 import io.regionfs.base.posix.processes.Processes;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.daemon.state.PageLink;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -26,7 +26,7 @@ public final class PageAnnouncement {
             isLogged ? "The page's URL is in " + link.file() : "The page is at " + url.get());
       }
     } catch (IOException e) {
-      out.println("The page's URL cannot be read: " + Directories.explain(e));
+      out.println("The page's URL cannot be read: " + DefaultDirectories.explain(e));
     }
     out.flush();
   }

@@ -3,8 +3,8 @@ package io.regionfs.cli.status;
 import static io.regionfs.cli.output.Table.number;
 import static io.regionfs.cli.output.Table.text;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.base.posix.TerminalText;
 import io.regionfs.cli.output.Table;
 import io.regionfs.daemon.admin.ActivityReply;
@@ -40,12 +40,12 @@ final class CacheText {
       boolean repeats = hasOrigins && cache.kind().equals(CacheUse.REPLICAS);
       Long loaded = cache.loadedBytes();
       table.row(
-          Counts.format(cache.files()),
-          Sizes.format(cache.bytes()),
-          repeats ? "-" : Counts.format(cache.hits()),
-          repeats ? "-" : Counts.format(cache.misses()),
+          CountFormat.format(cache.files()),
+          SizeFormat.format(cache.bytes()),
+          repeats ? "-" : CountFormat.format(cache.hits()),
+          repeats ? "-" : CountFormat.format(cache.misses()),
           repeats ? "-" : cache.hitRate(),
-          loaded == null ? "-" : Sizes.format(loaded),
+          loaded == null ? "-" : SizeFormat.format(loaded),
           count(cache.evictions()),
           count(cache.expired()),
           count(cache.lost()),
@@ -55,7 +55,7 @@ final class CacheText {
   }
 
   private static String count(@Nullable Long value) {
-    return value == null ? "-" : Counts.format(value);
+    return value == null ? "-" : CountFormat.format(value);
   }
 
   /** For a column: the hosts that store the file, then how many have a cached replica. */

@@ -1,6 +1,6 @@
 package io.regionfs.cli.status;
 
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.daemon.admin.NodeStatus;
 import java.io.PrintWriter;
 import java.util.List;
@@ -16,11 +16,11 @@ final class FabricText {
     StatusText.line(
         out,
         "pinned",
-        Sizes.format(regions.pinnedBytes())
+        SizeFormat.format(regions.pinnedBytes())
             + " of "
-            + Sizes.format(fabric.pinnedLimitBytes())
+            + SizeFormat.format(fabric.pinnedLimitBytes())
             + " for remote access, "
-            + Sizes.format(fabric.registeredBytes())
+            + SizeFormat.format(fabric.registeredBytes())
             + " registered in all");
     if (fabric.lanes() != null) {
       printLanes(fabric.lanes(), out);
@@ -72,7 +72,7 @@ final class FabricText {
       StatusText.line(
           out,
           label,
-          "%s to %s addresses, %s moved".formatted(open, all.size(), Sizes.format(bytes)));
+          "%s to %s addresses, %s moved".formatted(open, all.size(), SizeFormat.format(bytes)));
       label = "";
       listed = all.stream().filter(lanes -> lanes.trouble() != null).toList();
     }
@@ -84,7 +84,7 @@ final class FabricText {
               .formatted(
                   lanes.open(),
                   lanes.peer(),
-                  Sizes.format(lanes.bytes()),
+                  SizeFormat.format(lanes.bytes()),
                   lanes.trouble() == null ? "" : "; " + lanes.trouble()));
       label = "";
     }

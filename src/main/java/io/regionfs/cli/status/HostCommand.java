@@ -4,7 +4,7 @@ import io.regionfs.cli.lookup.ChosenMount;
 import io.regionfs.cli.lookup.HostNames;
 import io.regionfs.cli.lookup.MountQuestion;
 import io.regionfs.cli.output.ExitCodes;
-import io.regionfs.cli.output.Screen;
+import io.regionfs.cli.output.OutputWidth;
 import io.regionfs.daemon.admin.ControlCommand;
 import io.regionfs.daemon.admin.HostMessages;
 import io.regionfs.daemon.state.RunningMounts;
@@ -45,7 +45,7 @@ public final class HostCommand implements Runnable {
             new ControlCommand.Empty(),
             (answer, out) ->
                 StatusText.hosts(answer.hosts(), true)
-                    .lines(Screen.ofOutput())
+                    .lines(OutputWidth.ofOutput())
                     .forEach(out::println));
     return ExitCodes.DONE;
   }

@@ -3,7 +3,7 @@ package io.regionfs.cli.status;
 import static io.regionfs.cli.output.Table.number;
 import static io.regionfs.cli.output.Table.text;
 
-import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.CountFormat;
 import io.regionfs.base.posix.TerminalText;
 import io.regionfs.cli.output.Table;
 import io.regionfs.cli.persist.Schedule;
@@ -64,7 +64,8 @@ public final class LockText {
     List<String> gaps = new ArrayList<>();
     if (omitted > 0) {
       gaps.add(
-          Counts.of(omitted, "more lock or wait is", "more locks or waits are") + " not shown");
+          CountFormat.of(omitted, "more lock or wait is", "more locks or waits are")
+              + " not shown");
     }
     if (!silent.isEmpty()) {
       gaps.add("no answer about locks from " + TerminalText.escape(String.join(", ", silent)));

@@ -3,10 +3,10 @@ package io.regionfs.cli.status;
 import io.regionfs.cli.lookup.ChosenMount;
 import io.regionfs.cli.lookup.ImpliedMount;
 import io.regionfs.cli.output.ExitCodes;
+import io.regionfs.daemon.admin.CommandHints;
 import io.regionfs.daemon.admin.ControlCommand;
 import io.regionfs.daemon.admin.Json;
 import io.regionfs.daemon.admin.NodeStatus;
-import io.regionfs.daemon.admin.Program;
 import io.regionfs.daemon.state.MountedNodes;
 import io.regionfs.daemon.state.RunningMounts;
 import java.io.PrintWriter;
@@ -101,6 +101,6 @@ public final class StatusCommand implements Callable<Integer> {
         + (running ? " (process " : " (killed: process ")
         + node.pid()
         + "): "
-        + Program.command(running ? "status" : "umount", node.mountPoint());
+        + CommandHints.command(running ? "status" : "umount", node.mountPoint());
   }
 }

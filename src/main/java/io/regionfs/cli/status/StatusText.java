@@ -3,12 +3,12 @@ package io.regionfs.cli.status;
 import static io.regionfs.cli.output.Table.number;
 import static io.regionfs.cli.output.Table.text;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.model.Sizes;
-import io.regionfs.cli.output.Screen;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.SizeFormat;
+import io.regionfs.cli.output.OutputWidth;
 import io.regionfs.cli.output.Table;
 import io.regionfs.cli.persist.PersistedText;
-import io.regionfs.daemon.OpenPorts;
+import io.regionfs.daemon.NoSecretWarning;
 import io.regionfs.daemon.admin.CacheUse;
 import io.regionfs.daemon.admin.HostMessages;
 import io.regionfs.daemon.admin.MissingFeature;
@@ -31,12 +31,12 @@ public final class StatusText {
    */
   static void print(NodeStatus status, boolean verbose, PrintWriter out) {
     List<NodeStatus.Trouble> troubles = troubles(status);
-    Screen screen = Screen.ofOutput();
-    screen.wrap("", verdict(status, troubles.size())).forEach(out::println);
+    OutputWidth outputWidth = OutputWidth.ofOutput();
+    outputWidth.wrap("", verdict(status, troubles.size())).forEach(out::println);
     for (NodeStatus.Trouble trouble : troubles) {
       line(out, "TROUBLE", TopTable.problem(trouble));
       for (String remedy : TopTable.remedies(trouble)) {
-        screen.wrap(" ".repeat(LABEL_COLUMNS) + "-> ", remedy).forEach(out::println);
+        outputWidth.wrap(" ".repeat(LABEL_COLUMNS) + "-> ", remedy).forEach(out::println);
       }
     }
     status.blocked().forEach(one -> line(out, "blocked", one.text()));
@@ -44,7 +44,7 @@ public final class StatusText {
       line(
           out,
           "blocked",
-          Counts.of(status.blockedOmitted(), "more path") + ": see 'regionfs find --away'");
+          CountFormat.of(status.blockedOmitted(), "more path") + ": see 'regionfs find --away'");
     }
     out.println();
     mount(status, out);
@@ -60,11 +60,11 @@ public final class StatusText {
     }
     if (!status.caches().isEmpty()) {
       out.println();
-      CacheText.table(status.caches(), title -> title).lines(screen).forEach(out::println);
+      CacheText.table(status.caches(), title -> title).lines(outputWidth).forEach(out::println);
     }
     if (!status.nodes().isEmpty()) {
       out.println();
-      hosts(status.nodes(), verbose).lines(screen).forEach(out::println);
+      hosts(status.nodes(), verbose).lines(outputWidth).forEach(out::println);
     }
   }
 
@@ -76,7 +76,7 @@ public final class StatusText {
       facts.add(hostsUp(hosts.stream().filter(HostMessages.Host::alive).count(), hosts.size()));
     }
     if (status.metadata().reachable()) {
-      facts.add(Counts.files(status.metadata().files()));
+      facts.add(CountFormat.files(status.metadata().files()));
     }
     NodeStatus.Capacity capacity = status.capacity();
     if (capacity.clusterBytes() != null && capacity.clusterUsedBytes() != null) {
@@ -84,13 +84,13 @@ public final class StatusText {
     }
     status.caches().stream()
         .filter(cache -> cache.kind().equals(CacheUse.REPLICAS) && cache.bytes() > 0)
-        .forEach(cache -> facts.add(Sizes.format(cache.bytes()) + " in cached copies"));
-    return (problems == 0 ? "All is well" : Counts.of(problems, "problem"))
+        .forEach(cache -> facts.add(SizeFormat.format(cache.bytes()) + " in cached copies"));
+    return (problems == 0 ? "All is well" : CountFormat.of(problems, "problem"))
         + (facts.isEmpty() ? "" : ": " + String.join(", ", facts));
   }
 
   static String hostsUp(long up, long all) {
-    return (up == all ? "" : up + " of ") + Counts.of(all, "host") + " up";
+    return (up == all ? "" : up + " of ") + CountFormat.of(all, "host") + " up";
   }
 
   /** Which mount answers, and what its user should know even if it is no trouble. */
@@ -99,7 +99,8 @@ public final class StatusText {
     line(out, "mount", node.mountPoint() + " (process " + node.pid() + ")");
     line(out, "host", node.name());
     if (!node.secret()) {
-      line(out, "access", "OPEN to anyone who reaches this host's ports: " + OpenPorts.ADVICE);
+      line(
+          out, "access", "OPEN to anyone who reaches this host's ports: " + NoSecretWarning.ADVICE);
     }
     NodeStatus.Version version = status.metadata().version();
     if (version != null && !version.heldBackBy().isEmpty()) {
@@ -114,7 +115,9 @@ public final class StatusText {
       line(
           out,
           "crashes",
-          Counts.format(restarts.crashes()) + "; see regionfs.log in " + node.stateDirectory());
+          CountFormat.format(restarts.crashes())
+              + "; see regionfs.log in "
+              + node.stateDirectory());
     }
     FabricText.printFailedLinks(status.fabric(), out);
   }
@@ -184,9 +187,9 @@ public final class StatusText {
   static String pageCacheCounts(long hits, long misses, long recalls) {
     return String.join(
         ", ",
-        Counts.of(hits, "hit"),
-        Counts.of(misses, "miss", "misses"),
-        Counts.of(recalls, "recall"));
+        CountFormat.of(hits, "hit"),
+        CountFormat.of(misses, "miss", "misses"),
+        CountFormat.of(recalls, "recall"));
   }
 
   private static void copies(NodeStatus.@Nullable Copies copies, PrintWriter out) {
@@ -194,14 +197,17 @@ public final class StatusText {
       return;
     }
     if (copies.held() > 0) {
-      line(out, "copies", Counts.format(copies.held()) + " of other hosts' files");
+      line(out, "copies", CountFormat.format(copies.held()) + " of other hosts' files");
     }
     long files = copies.incompleteFiles();
     if (files > 0) {
       line(
           out,
           "to copy",
-          Sizes.format(copies.missingBytes()) + " for " + Counts.files(files) + " of this host");
+          SizeFormat.format(copies.missingBytes())
+              + " for "
+              + CountFormat.files(files)
+              + " of this host");
     }
   }
 
@@ -264,7 +270,7 @@ public final class StatusText {
           host.name(),
           down ? "down" : "up",
           down ? "-" : lends(host),
-          down ? "-" : Sizes.format(host.usedBytes()),
+          down ? "-" : SizeFormat.format(host.usedBytes()),
           version(host.version()),
           host.rpcAddress(),
           host.fabric().replaceFirst(" \\(.*", ""), // without the reason for the choice
@@ -280,7 +286,7 @@ public final class StatusText {
     if (node.drained()) {
       return "drained";
     }
-    return node.readOnly() ? "read-only" : Sizes.format(node.capacityBytes());
+    return node.readOnly() ? "read-only" : SizeFormat.format(node.capacityBytes());
   }
 
   /** Older programs do not tell their version. */
@@ -299,13 +305,13 @@ public final class StatusText {
   }
 
   private static String used(long used, long total) {
-    return Sizes.format(used) + " of " + Sizes.format(total) + " used";
+    return SizeFormat.format(used) + " of " + SizeFormat.format(total) + " used";
   }
 
   /** Prints a line. Without a label, it continues the line before. */
   public static void line(PrintWriter out, String label, String text) {
     String prefix = label.isEmpty() ? "" : label + ":";
-    Screen.ofOutput()
+    OutputWidth.ofOutput()
         .wrap(prefix + " ".repeat(Math.max(1, LABEL_COLUMNS - prefix.length())), text)
         .forEach(out::println);
   }

@@ -5,7 +5,7 @@ import io.regionfs.base.posix.LibC;
 import io.regionfs.cli.lookup.ChosenMount;
 import io.regionfs.cli.lookup.ImpliedMount;
 import io.regionfs.cli.output.ExitCodes;
-import io.regionfs.cli.output.Screen;
+import io.regionfs.cli.output.OutputWidth;
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.admin.ActivityReply;
 import io.regionfs.daemon.admin.ControlCommand;
@@ -198,7 +198,7 @@ public final class TopCommand implements Callable<Integer> {
                 TopTable.Order.REQUESTS,
                 false,
                 0,
-                Screen.ofOutput())
+                OutputWidth.ofOutput())
             .forEach(line -> out.println(line.text()));
       }
       left--;

@@ -2,7 +2,7 @@ package io.regionfs.cli.status;
 
 import io.regionfs.base.posix.TerminalText;
 import io.regionfs.base.threads.DaemonThreads;
-import io.regionfs.cli.output.Screen;
+import io.regionfs.cli.output.OutputWidth;
 import io.regionfs.daemon.admin.ActivityReply;
 import io.regionfs.daemon.admin.CommandException;
 import java.io.IOException;
@@ -232,7 +232,7 @@ final class TopScreen implements AutoCloseable {
       add(lines, "Asking the hosts …", AttributedStyle.DEFAULT);
     } else {
       for (TopTable.Line line :
-          TopTable.of(report, order, reverse, skip, new Screen(columns(), true))) {
+          TopTable.of(report, order, reverse, skip, new OutputWidth(columns(), true))) {
         add(
             lines,
             line.text(),

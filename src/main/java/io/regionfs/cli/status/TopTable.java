@@ -3,10 +3,10 @@ package io.regionfs.cli.status;
 import static io.regionfs.cli.output.Table.number;
 import static io.regionfs.cli.output.Table.text;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.base.posix.TerminalText;
-import io.regionfs.cli.output.Screen;
+import io.regionfs.cli.output.OutputWidth;
 import io.regionfs.cli.output.Table;
 import io.regionfs.cli.persist.PersistedText;
 import io.regionfs.daemon.admin.ActivityReply;
@@ -64,18 +64,18 @@ final class TopTable {
 
   private final List<Line> lines = new ArrayList<>();
 
-  private final Screen screen;
+  private final OutputWidth outputWidth;
 
-  private TopTable(Screen screen) {
-    this.screen = screen;
+  private TopTable(OutputWidth outputWidth) {
+    this.outputWidth = outputWidth;
   }
 
   /**
    * @param skip how many problems, hosts, caches, locks and files are left out at the beginning
    */
   static List<Line> of(
-      ActivityReply report, Order order, boolean reverse, int skip, Screen screen) {
-    TopTable table = new TopTable(screen);
+      ActivityReply report, Order order, boolean reverse, int skip, OutputWidth outputWidth) {
+    TopTable table = new TopTable(outputWidth);
     List<Host> hosts = new ArrayList<>(report.hosts());
     table.summary(report, hosts, skip);
     hosts.sort(comparator(order, reverse));
@@ -127,19 +127,19 @@ final class TopTable {
             + CLOCK.format(time)
             + ", "
             + StatusText.hostsUp(hosts.size() - down, hosts.size())
-            + (metadata.reachable() ? ", " + Counts.files(metadata.files()) : "")
+            + (metadata.reachable() ? ", " + CountFormat.files(metadata.files()) : "")
             + ", "
-            + Sizes.format(sum(hosts, Host::usedBytes))
+            + SizeFormat.format(sum(hosts, Host::usedBytes))
             + " of "
-            + Sizes.format(sum(hosts, Host::lentBytes))
+            + SizeFormat.format(sum(hosts, Host::lentBytes))
             + " used");
     plain(
         String.format(
             "Per second: %s reads (%s), %s writes (%s), %s other requests",
             count(hosts.stream().mapToDouble(host -> host.reads().rate()).sum()),
-            Sizes.format(sum(hosts, Host::readBytes)),
+            SizeFormat.format(sum(hosts, Host::readBytes)),
             count(hosts.stream().mapToDouble(host -> host.writes().rate()).sum()),
-            Sizes.format(sum(hosts, Host::writtenBytes)),
+            SizeFormat.format(sum(hosts, Host::writtenBytes)),
             count(hosts.stream().mapToDouble(host -> host.others().rate()).sum())));
     cacheSources(hosts);
     if (sum(hosts, Host::pageCacheHits) + sum(hosts, Host::pageCacheMisses) > 0) {
@@ -165,7 +165,8 @@ final class TopTable {
     if (memory + disks + origins > 0) {
       plain(
           "Caches per second: %s from memory, %s from disks, %s from origins"
-              .formatted(Sizes.format(memory), Sizes.format(disks), Sizes.format(origins)));
+              .formatted(
+                  SizeFormat.format(memory), SizeFormat.format(disks), SizeFormat.format(origins)));
     }
   }
 
@@ -261,7 +262,7 @@ final class TopTable {
   }
 
   private void add(Table table, int skip, IntFunction<Style> style) {
-    List<String> texts = table.lines(screen);
+    List<String> texts = table.lines(outputWidth);
     lines.add(new Line(texts.get(0), Style.TITLE));
     for (int row = skip; row < texts.size() - 1; row++) {
       lines.add(new Line(texts.get(row + 1), style.apply(row)));
@@ -273,7 +274,7 @@ final class TopTable {
   }
 
   private void sentence(String prefix, String text, Style style) {
-    screen.wrap(prefix, text).forEach(line -> lines.add(new Line(line, style)));
+    outputWidth.wrap(prefix, text).forEach(line -> lines.add(new Line(line, style)));
   }
 
   private static String count(double value) {
@@ -284,7 +285,7 @@ final class TopTable {
   }
 
   private static String bytes(long value) {
-    return value < 1 ? "0" : Sizes.format(value).replaceAll(" |i?B", "");
+    return value < 1 ? "0" : SizeFormat.format(value).replaceAll(" |i?B", "");
   }
 
   private static String time(long micros) {

@@ -2,14 +2,14 @@ package io.regionfs.cli.sync;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.base.model.Errno;
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawMemory;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -18,7 +18,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.OptionalLong;
 import java.util.concurrent.locks.LockSupport;
-import java.util.stream.Stream;
 
 /**
  * The first word of a file in a mount. Its calls are thread-safe. Deadlines are values of {@link
@@ -73,7 +72,7 @@ final class CounterFile implements AutoCloseable {
   private static CounterFile open(Path path, int flags) {
     try {
       checkPlace(path);
-      int fd = FilesAt.open(FilesAt.AT_FDCWD, NativeText.of(path), flags, 0666);
+      int fd = AtSyscalls.open(AtSyscalls.AT_FDCWD, RawNames.of(path), flags, 0666);
       try {
         makeRoom(fd);
       } catch (SystemCallException e) {
@@ -82,7 +81,7 @@ final class CounterFile implements AutoCloseable {
       }
       return new CounterFile(path, fd);
     } catch (IOException e) {
-      throw new CommandException(path + ": " + Directories.reason(e), e);
+      throw new CommandException(path + ": " + DefaultDirectories.reason(e), e);
     }
   }
 
@@ -100,8 +99,8 @@ final class CounterFile implements AutoCloseable {
 
   /** Unlike a write or a truncation, fallocate(2) cannot undo what a faster task has done. */
   private static void makeRoom(int fd) throws SystemCallException {
-    if (FilesAt.checked(LibC.INSTANCE.lseek(fd, 0, LibC.SEEK_END)) == 0) {
-      FilesAt.checked(LibC.INSTANCE.fallocate(fd, 0, 0, Long.BYTES));
+    if (AtSyscalls.checked(LibC.INSTANCE.lseek(fd, 0, LibC.SEEK_END)) == 0) {
+      AtSyscalls.checked(LibC.INSTANCE.fallocate(fd, 0, 0, Long.BYTES));
     }
   }
 
@@ -133,8 +132,8 @@ final class CounterFile implements AutoCloseable {
     ByteBuffer call = ByteBuffer.allocateDirect(CALL_BYTES).order(ByteOrder.nativeOrder());
     call.putInt(OPERATION, operation).putLong(VALUE, value).putLong(OPERAND, operand);
     call.putInt(FLAGS, flags).putLong(DEADLINE, deadline);
-    while (LibC.INSTANCE.ioctl(fd, REGIONFS_CALL, Memory.addressOf(call)) < 0) {
-      SystemCallException failure = FilesAt.failure();
+    while (LibC.INSTANCE.ioctl(fd, REGIONFS_CALL, RawMemory.addressOf(call)) < 0) {
+      SystemCallException failure = AtSyscalls.failure();
       if (is(failure, Errno.ETIMEDOUT) && operation == WAIT_AT_LEAST) {
         return new Answer(call.getLong(OLD), call.getLong(CURRENT), true);
       }

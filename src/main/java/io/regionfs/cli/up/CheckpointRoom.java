@@ -1,7 +1,7 @@
 package io.regionfs.cli.up;
 
-import io.regionfs.base.model.Sizes;
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.model.SizeFormat;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.metadata.Metadata;
@@ -80,12 +80,12 @@ final class CheckpointRoom implements AutoCloseable {
     threshold = freeBytes < totalBytes / STEPS ? 0 : freeBytes / 4;
     warnings.accept(
         "warning: %s holds %s in memory, and only %s more are free. Persisting frees no memory, and each start loads all checkpoints again: if the program keeps them all, have it remove old ones, or raise --memory"
-            .formatted(directory, Sizes.format(bytes), Sizes.format(freeBytes)));
+            .formatted(directory, SizeFormat.format(bytes), SizeFormat.format(freeBytes)));
   }
 
   private static int copiesOf(String file) {
     try {
-      byte[] value = FilesAt.xattr(FilesAt.AT_FDCWD, file, Metadata.REPLICAS);
+      byte[] value = AtSyscalls.xattr(AtSyscalls.AT_FDCWD, file, Metadata.REPLICAS);
       return value == null ? 1 : Integer.parseInt(new String(value, StandardCharsets.US_ASCII));
     } catch (SystemCallException | NumberFormatException e) {
       return 1; // the job has removed it

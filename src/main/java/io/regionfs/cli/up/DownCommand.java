@@ -1,12 +1,12 @@
 package io.regionfs.cli.up;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.cli.output.Reporters;
 import io.regionfs.daemon.admin.CommandException;
+import io.regionfs.daemon.admin.CommandHints;
 import io.regionfs.daemon.admin.Json;
-import io.regionfs.daemon.admin.Program;
 import io.regionfs.jobs.Agents;
 import io.regionfs.jobs.Launcher;
 import io.regionfs.jobs.Reporter;
@@ -220,7 +220,7 @@ public final class DownCommand implements Callable<Integer> {
               .formatted(
                   plan.mountPoint(),
                   Reporter.some(failures.keySet()),
-                  Program.command(plan.arguments("down", plan.hosts()).toArray())));
+                  CommandHints.command(plan.arguments("down", plan.hosts()).toArray())));
     }
     if (target != null) {
       StageOut.checkMountPoints(agents, plan, survey.found().keySet());
@@ -248,7 +248,7 @@ public final class DownCommand implements Callable<Integer> {
       if (running.isEmpty()) {
         throw new CommandException(
             "no host has its mount: to restart them, run: "
-                + Program.command(plan.arguments("up", members).toArray()));
+                + CommandHints.command(plan.arguments("up", members).toArray()));
       }
       StageOut.run(
           Staging.to(target, agents, running), plan, survey.mounted(members), stageOutDelete);
@@ -305,12 +305,12 @@ public final class DownCommand implements Callable<Integer> {
         : "%s%s (%s)"
             .formatted(
                 contents.complete() ? "" : "at least ",
-                Counts.of(contents.files(), "file"),
-                Sizes.format(contents.bytes()));
+                CountFormat.of(contents.files(), "file"),
+                SizeFormat.format(contents.bytes()));
   }
 
   private void print(Report report, PrintWriter out) {
-    String where = Counts.of(report.hosts.size(), "host");
+    String where = CountFormat.of(report.hosts.size(), "host");
     if (json) {
       out.println(Json.write(report));
     } else if (report.hosts.isEmpty()) {

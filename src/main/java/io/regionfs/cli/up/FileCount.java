@@ -1,13 +1,13 @@
 package io.regionfs.cli.up;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.SizeFormat;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
-import io.regionfs.copy.archive.Caches;
+import io.regionfs.copy.archive.CacheCopyRules;
 import io.regionfs.copy.archive.OwnDirectories;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
@@ -28,7 +28,7 @@ import java.util.function.Predicate;
  */
 record FileCount(long files, long bytes, String largest, boolean complete) {
   /**
-   * @param path as {@link NativeText}
+   * @param path as {@link RawNames}
    * @param stops is asked before each file
    */
   static FileCount of(String path, Predicate<FileStat> counts, BooleanSupplier stops) {
@@ -41,7 +41,7 @@ record FileCount(long files, long bytes, String largest, boolean complete) {
     do {
       String name = left.remove();
       try {
-        FileStat stat = FilesAt.stat(name);
+        FileStat stat = AtSyscalls.stat(name);
         if (stat.isDirectory()) {
           left.addAll(entries(name));
         } else if (stat.isFile()
@@ -60,16 +60,16 @@ record FileCount(long files, long bytes, String largest, boolean complete) {
   }
 
   static FileCount of(Path path, Predicate<FileStat> counts, BooleanSupplier stops) {
-    return of(NativeText.of(path), counts, stops);
+    return of(RawNames.of(path), counts, stops);
   }
 
   /** The paths of a directory's entries. A cache has only its new ones. */
   static List<String> entries(String path) throws SystemCallException {
-    int directory = FilesAt.openDirectory(path);
+    int directory = AtSyscalls.openDirectory(path);
     try {
-      return Caches.isReadOnlyCache(directory, ".")
+      return CacheCopyRules.isReadOnlyCache(directory, ".")
           ? List.of()
-          : Caches.list(directory).entries().stream()
+          : CacheCopyRules.list(directory).entries().stream()
               .filter(entry -> !OwnDirectories.isOne(directory, entry.name()))
               .map(entry -> path + "/" + entry.name())
               .toList();
@@ -79,6 +79,9 @@ record FileCount(long files, long bytes, String largest, boolean complete) {
   }
 
   String text() {
-    return (complete ? "" : "at least ") + Counts.files(files) + ", " + Sizes.format(bytes);
+    return (complete ? "" : "at least ")
+        + CountFormat.files(files)
+        + ", "
+        + SizeFormat.format(bytes);
   }
 }

@@ -1,6 +1,6 @@
 package io.regionfs.cli.up;
 
-import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.ShellQuoting;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -31,7 +31,7 @@ final class ForgottenMountPoint {
     if (programs.anyMatch(file -> Files.isRegularFile(file) && Files.isExecutable(file))) {
       throw new IllegalArgumentException(
           "the mount point is missing, because %s is a program: write 'regionfs run DIR -- COMMAND'"
-              .formatted(ShellWords.quote(name)));
+              .formatted(ShellQuoting.quote(name)));
     }
   }
 }

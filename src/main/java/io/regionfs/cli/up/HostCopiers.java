@@ -1,6 +1,6 @@
 package io.regionfs.cli.up;
 
-import io.regionfs.cli.persist.Targets;
+import io.regionfs.cli.persist.PersistTargets;
 import io.regionfs.jobs.Agents;
 import io.regionfs.jobs.Launcher;
 import io.regionfs.jobs.agent.AgentCall;
@@ -35,7 +35,7 @@ final class HostCopiers {
   /** The variables that the agents need for these targets. */
   static Map<String, String> variables(Collection<String> targets) {
     Map<String, String> variables = new HashMap<>(System.getenv());
-    boolean hasBucket = targets.stream().anyMatch(Targets::isUrl);
+    boolean hasBucket = targets.stream().anyMatch(PersistTargets::isUrl);
     variables.keySet().removeIf(name -> !hasBucket || !FORWARDED.matcher(name).matches());
     return variables;
   }

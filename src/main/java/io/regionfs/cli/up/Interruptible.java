@@ -1,7 +1,7 @@
 package io.regionfs.cli.up;
 
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.jobs.Reporter;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
@@ -43,7 +43,8 @@ final class Interruptible {
         throw e;
       }
       // The process ends before the caller could print it.
-      reporter.say(e instanceof IOException io ? Directories.explain(io) : "" + e.getMessage());
+      reporter.say(
+          e instanceof IOException io ? DefaultDirectories.explain(io) : "" + e.getMessage());
     } finally {
       exitCode.complete(FAILED);
     }

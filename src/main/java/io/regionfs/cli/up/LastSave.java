@@ -2,7 +2,7 @@ package io.regionfs.cli.up;
 
 import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.admin.Program;
+import io.regionfs.daemon.admin.CommandHints;
 import io.regionfs.jobs.Agents;
 import io.regionfs.jobs.JobEnd;
 import io.regionfs.jobs.ServiceWatch;
@@ -165,7 +165,7 @@ record LastSave(
     if (deletes) {
       down.add(StageOut.DELETE_OPTION);
     }
-    remedies.add(Program.command(down.toArray()));
+    remedies.add(CommandHints.command(down.toArray()));
     say(
         "%s has failed, so %s stays up with its files%s. Save them with: %s"
             .formatted(step, plan.mountPoint(), until, String.join(" && ", remedies)));

@@ -3,13 +3,13 @@ package io.regionfs.cli.up;
 import io.regionfs.base.model.UserInput;
 import io.regionfs.cli.options.BucketOptions;
 import io.regionfs.cli.options.BucketWriteOptions;
+import io.regionfs.cli.persist.PersistTargets;
 import io.regionfs.cli.persist.Schedule;
-import io.regionfs.cli.persist.Targets;
 import io.regionfs.copy.archive.Exclusions;
+import io.regionfs.copy.persist.PersistTarget;
 import io.regionfs.copy.persist.Persister;
 import io.regionfs.copy.persist.Restore;
-import io.regionfs.copy.persist.Target;
-import io.regionfs.daemon.admin.Program;
+import io.regionfs.daemon.admin.CommandHints;
 import io.regionfs.jobs.Staging;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -89,7 +89,7 @@ final class PersistOptions {
   }
 
   private boolean hasBucket() {
-    return pairs.stream().anyMatch(one -> Targets.isUrl(one.replaceFirst("[^=]*=", "")));
+    return pairs.stream().anyMatch(one -> PersistTargets.isUrl(one.replaceFirst("[^=]*=", "")));
   }
 
   /**
@@ -138,11 +138,12 @@ final class PersistOptions {
           "--persist takes a directory in %s and a target, such as checkpoints=s3://runs/7"
               .formatted(mountPoint));
     }
-    if (!Targets.isUrl(parts[1])) {
-      Targets.requireMeantAsDirectory(parts[1], !hasBucket() && !buckets().arguments().isEmpty());
+    if (!PersistTargets.isUrl(parts[1])) {
+      PersistTargets.requireMeantAsDirectory(
+          parts[1], !hasBucket() && !buckets().arguments().isEmpty());
     }
     String target =
-        Targets.isUrl(parts[1])
+        PersistTargets.isUrl(parts[1])
             ? parts[1].replaceFirst("(?<=[^:/])/+$", "")
             : Staging.directory("--persist", UserInput.path(parts[1]), mountPoint).toString();
     if (targets.containsValue(target)
@@ -163,21 +164,21 @@ final class PersistOptions {
   }
 
   /** The command after which a job loads this generation. */
-  String resumeCommand(Target target, Object generation, List<String> omitted) {
+  String resumeCommand(PersistTarget target, Object generation, List<String> omitted) {
     List<Object> words =
         new ArrayList<>(
             List.of("generations", target.toString(), "--resume-from", generation.toString()));
     omitted.forEach(path -> words.add("--without=" + path));
     words.addAll(buckets().arguments());
-    return Program.command(words.toArray());
+    return CommandHints.command(words.toArray());
   }
 
   /** The command that persists a directory once, with these options. */
-  String command(Path directory, Target target) {
+  String command(Path directory, PersistTarget target) {
     List<Object> words = new ArrayList<>(List.of("persist", directory, target.toString()));
     excluded.forEach(pattern -> words.addAll(List.of("--exclude", pattern)));
     markers.forEach(pattern -> words.addAll(List.of("--marker", pattern)));
     words.addAll(buckets().arguments());
-    return Program.command(words.toArray());
+    return CommandHints.command(words.toArray());
   }
 }

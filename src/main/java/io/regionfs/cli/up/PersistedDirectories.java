@@ -1,24 +1,24 @@
 package io.regionfs.cli.up;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.model.Sizes;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.SizeFormat;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.cli.output.Reporters;
+import io.regionfs.cli.persist.PersistTargets;
 import io.regionfs.cli.persist.Schedule;
-import io.regionfs.cli.persist.Targets;
-import io.regionfs.copy.archive.Caches;
+import io.regionfs.copy.archive.CacheCopyRules;
 import io.regionfs.copy.archive.Progress;
 import io.regionfs.copy.persist.Claim;
 import io.regionfs.copy.persist.Copier;
 import io.regionfs.copy.persist.JobState;
 import io.regionfs.copy.persist.Manifest;
+import io.regionfs.copy.persist.PersistTarget;
 import io.regionfs.copy.persist.RecordedPath;
 import io.regionfs.copy.persist.Restore;
-import io.regionfs.copy.persist.Target;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.admin.Persisted;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.admin.PersistStatus;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.jobs.Agents;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -65,7 +65,7 @@ final class PersistedDirectories implements AutoCloseable {
 
   private @Nullable HostCopiers copiers;
 
-  private record Directory(Path path, Target target, Claim claim, Schedule schedule) {}
+  private record Directory(Path path, PersistTarget target, Claim claim, Schedule schedule) {}
 
   /**
    * @throws IllegalArgumentException if the options are wrong
@@ -93,7 +93,7 @@ final class PersistedDirectories implements AutoCloseable {
   void openTargets() throws IOException, InterruptedException {
     Schedule.Output output = new Schedule.Output(this::announce, this::say, PersistOptions.EXCLUDE);
     for (Map.Entry<Path, String> pair : plan.targets().entrySet()) {
-      Target target = Targets.open(pair.getValue(), options.buckets(), command);
+      PersistTarget target = PersistTargets.open(pair.getValue(), options.buckets(), command);
       Schedule schedule = new Schedule(pair.getKey(), target, plan.options(), output);
       Claim claim = new Claim(target, pair.getKey(), Claim.PATIENCE);
       directories.add(new Directory(pair.getKey(), target, claim, schedule));
@@ -117,7 +117,7 @@ final class PersistedDirectories implements AutoCloseable {
       } catch (IOException e) {
         throw new CommandException(
             "the command was not started, as %s was not loaded: %s"
-                .formatted(directory.target, Directories.explain(e)),
+                .formatted(directory.target, DefaultDirectories.explain(e)),
             e);
       }
     }
@@ -154,8 +154,8 @@ final class PersistedDirectories implements AutoCloseable {
                 manifest.generation(),
                 directory.target,
                 Schedule.ageOf(manifest),
-                Counts.files(manifest.files().size()),
-                Sizes.format(manifest.bytes())));
+                CountFormat.files(manifest.files().size()),
+                SizeFormat.format(manifest.bytes())));
     RecordedPath.warning(manifest, directory.path).ifPresent(this::say);
     sayNewerAtOrigins(directory.path, manifest);
     if (manifest.bytes() >= WORTH_COPIERS_BYTES) {
@@ -175,13 +175,13 @@ final class PersistedDirectories implements AutoCloseable {
   private void sayNewerAtOrigins(Path directory, Manifest manifest) throws IOException {
     long newer =
         Files.isDirectory(directory)
-            ? Caches.countNewer(NativeText.of(directory), manifest.header().time())
+            ? CacheCopyRules.countNewer(RawNames.of(directory), manifest.header().time())
             : 0;
     if (newer > 0) {
       say(
           "%s of the origin in %s %s newer than generation %d: remove what the job has built from older ones, such as an index"
               .formatted(
-                  Counts.files(newer),
+                  CountFormat.files(newer),
                   directory,
                   newer == 1 ? "is" : "are",
                   manifest.generation()));
@@ -201,7 +201,7 @@ final class PersistedDirectories implements AutoCloseable {
             options.resumeCommand(failed.target(), "N", List.of()));
   }
 
-  private void explain(Target target, Restore newest, Restore chosen) throws IOException {
+  private void explain(PersistTarget target, Restore newest, Restore chosen) throws IOException {
     String reason = newest.doubt();
     long number = newest.manifest().generation();
     String doubt = "generation %d may have half a checkpoint, as %s: ".formatted(number, reason);
@@ -234,7 +234,7 @@ final class PersistedDirectories implements AutoCloseable {
         newest.files().stream()
             .filter(entry -> !Objects.equals(loaded.get(entry.name()), entry.checksum()))
             .sorted(Comparator.comparingLong(entry -> -entry.file().size()))
-            .map(entry -> NativeText.shown(entry.name()))
+            .map(entry -> RawNames.shown(entry.name()))
             .toList();
     return names.isEmpty()
         ? "no file"
@@ -243,7 +243,7 @@ final class PersistedDirectories implements AutoCloseable {
             .collect(
                 Collectors.joining(
                     ", ",
-                    Counts.files(names.size()) + ": ",
+                    CountFormat.files(names.size()) + ": ",
                     names.size() > MOST_NAMED ? ", …" : ""));
   }
 
@@ -313,13 +313,13 @@ final class PersistedDirectories implements AutoCloseable {
       try {
         Copier.removeMailbox(directory.path, directory.target);
       } catch (IOException e) {
-        say("warning: the directory of the hosts' copiers stays: " + Directories.explain(e));
+        say("warning: the directory of the hosts' copiers stays: " + DefaultDirectories.explain(e));
       }
     }
     return unsaved.isEmpty();
   }
 
-  List<Persisted> states() {
+  List<PersistStatus> states() {
     return directories.stream().map(one -> one.schedule.state()).toList();
   }
 

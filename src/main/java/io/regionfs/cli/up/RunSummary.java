@@ -1,7 +1,7 @@
 package io.regionfs.cli.up;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.cli.persist.PersistedText;
@@ -11,8 +11,8 @@ import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.admin.ControlCommand;
 import io.regionfs.daemon.admin.HostMessages;
 import io.regionfs.daemon.admin.NodeStatus;
-import io.regionfs.daemon.admin.Persisted;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.admin.PersistStatus;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.daemon.state.MountedNodes;
 import io.regionfs.jobs.Reporter;
 import java.lang.management.ManagementFactory;
@@ -75,7 +75,7 @@ final class RunSummary {
   private List<String> askNode() {
     try {
       return MountedNodes.ofThisUser()
-          .at(Directories.mountPoint(Path.of(mountPoint), MountTable.now()))
+          .at(DefaultDirectories.mountPoint(Path.of(mountPoint), MountTable.now()))
           .map(node -> cacheLines(mountPoint, node.control().ask(ControlCommand.STATUS)))
           .orElse(List.of());
     } catch (CommandException e) {
@@ -117,19 +117,19 @@ final class RunSummary {
         : "%s for %s of %s (%s hits); programs read %s, not counting the page cache"
             .formatted(
                 loaded,
-                Counts.of(opens, "open"),
+                CountFormat.of(opens, "open"),
                 size(cache.openedBytes()),
                 cache.hitRate(),
                 size(cache.readBytes()));
   }
 
   private static String size(@Nullable Long bytes) {
-    return Sizes.format(Objects.requireNonNullElse(bytes, 0L));
+    return SizeFormat.format(Objects.requireNonNullElse(bytes, 0L));
   }
 
-  void print(Reporter reporter, List<Persisted> persisted) {
+  void print(Reporter reporter, List<PersistStatus> persistStatus) {
     List<String> lines = new ArrayList<>(caches.join());
-    persisted.forEach(one -> lines.add(PersistedText.line(one, System.currentTimeMillis())));
+    persistStatus.forEach(one -> lines.add(PersistedText.line(one, System.currentTimeMillis())));
     long uptimeMillis = ManagementFactory.getRuntimeMXBean().getUptime();
     long beginNanos = System.nanoTime() - TimeUnit.MILLISECONDS.toNanos(uptimeMillis);
     reporter.say(

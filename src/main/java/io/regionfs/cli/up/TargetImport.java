@@ -1,13 +1,13 @@
 package io.regionfs.cli.up;
 
-import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.ShellQuoting;
 import io.regionfs.copy.persist.BucketTarget;
 import io.regionfs.copy.persist.ForeignFiles;
 import io.regionfs.copy.persist.Generation;
+import io.regionfs.copy.persist.PersistTarget;
 import io.regionfs.copy.persist.Persister;
-import io.regionfs.copy.persist.Target;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.admin.Program;
+import io.regionfs.daemon.admin.CommandHints;
 import io.regionfs.jobs.Reporter;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -21,7 +21,7 @@ import java.util.function.Consumer;
  * Keeps a job from starting anew beside its old checkpoints, and says how to import them. The
  * import goes into a new target, so it moves and displaces nothing, whenever it is run.
  */
-record TargetImport(Target target, PersistOptions options) {
+record TargetImport(PersistTarget target, PersistOptions options) {
   private static final String SUFFIX = "-imported";
 
   /**
@@ -59,7 +59,8 @@ record TargetImport(Target target, PersistOptions options) {
       persist.addAll(options.buckets().arguments());
     }
     return "To resume from them, give --persist the target %s after you have imported them with: %s%s"
-        .formatted(to, isBucket ? download(from) + " && " : "", Program.command(persist.toArray()));
+        .formatted(
+            to, isBucket ? download(from) + " && " : "", CommandHints.command(persist.toArray()));
   }
 
   private String download(String directory) {
@@ -67,7 +68,7 @@ record TargetImport(Target target, PersistOptions options) {
     options.buckets().arguments().stream()
         .filter(word -> !word.matches("--(addressing-style=.*|single-writer)")) // only ours
         .forEach(words::add);
-    return ShellWords.command(words.toArray());
+    return ShellQuoting.command(words.toArray());
   }
 
   private static String unused(String path) {

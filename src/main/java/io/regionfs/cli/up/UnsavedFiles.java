@@ -1,7 +1,7 @@
 package io.regionfs.cli.up;
 
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.base.threads.DaemonThreads;
 import java.nio.file.Path;
@@ -52,8 +52,8 @@ record UnsavedFiles(Path mountPoint, List<Path> persisted, Instant start, boolea
       return Optional.empty();
     }
     List<String> saved =
-        Stream.concat(persisted.stream(), stagedOut.stream()).map(NativeText::of).toList();
-    Map<String, FileCount> unsaved = count(beside(saved, NativeText.of(mountPoint)));
+        Stream.concat(persisted.stream(), stagedOut.stream()).map(RawNames::of).toList();
+    Map<String, FileCount> unsaved = count(beside(saved, RawNames.of(mountPoint)));
     if (unsaved.isEmpty()) {
       return Optional.empty();
     }
@@ -61,7 +61,7 @@ record UnsavedFiles(Path mountPoint, List<Path> persisted, Instant start, boolea
         unsaved.entrySet().stream()
             .sorted(Comparator.comparingLong(entry -> -entry.getValue().bytes()))
             .limit(MOST_NAMED)
-            .map(entry -> NativeText.shown(entry.getKey()) + " (" + entry.getValue().text() + ")")
+            .map(entry -> RawNames.shown(entry.getKey()) + " (" + entry.getValue().text() + ")")
             .collect(Collectors.joining(", "));
     return Optional.of(
         "warning: the command has left no new file in %s. These are neither persisted nor staged out, and are deleted: %s%s. If they are checkpoints, name their directory in --persist"

@@ -2,7 +2,7 @@ package io.regionfs.client.nio;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.memory.MappedMemory;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.TransferBuffer;
@@ -56,9 +56,9 @@ final class ChannelBuffer implements ReadSink {
     }
     int position = buffer.position();
     if (buffer.isDirect()) {
-      copy(address, Memory.addressOf(buffer) + position, length);
+      copy(address, RawMemory.addressOf(buffer) + position, length);
     } else {
-      Memory.get(address, buffer.array(), buffer.arrayOffset() + position, length);
+      RawMemory.get(address, buffer.array(), buffer.arrayOffset() + position, length);
     }
     buffer.position(position + length);
     accepted = length;
@@ -73,13 +73,13 @@ final class ChannelBuffer implements ReadSink {
     int position = source.position();
     long address = memory.address() + at;
     if (source.isDirect()) {
-      copy(Memory.addressOf(source) + position, address, length);
+      copy(RawMemory.addressOf(source) + position, address, length);
     } else if (source.hasArray()) {
-      Memory.put(address, source.array(), source.arrayOffset() + position, length);
+      RawMemory.put(address, source.array(), source.arrayOffset() + position, length);
     } else {
       byte[] bytes = new byte[length]; // a heap buffer that is read-only
       source.duplicate().get(bytes);
-      Memory.put(address, bytes, 0, length);
+      RawMemory.put(address, bytes, 0, length);
     }
     source.position(position + length);
   }

@@ -1,8 +1,8 @@
 package io.regionfs.client.nio;
 
-import static io.regionfs.base.model.ProtectedInode.EXECUTE;
-import static io.regionfs.base.model.ProtectedInode.READ;
-import static io.regionfs.base.model.ProtectedInode.WRITE;
+import static io.regionfs.base.model.InodePermissions.EXECUTE;
+import static io.regionfs.base.model.InodePermissions.READ;
+import static io.regionfs.base.model.InodePermissions.WRITE;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.model.Errno;

@@ -1,6 +1,6 @@
 package io.regionfs.client.nio;
 
-import static io.regionfs.base.model.ProtectedInode.READ;
+import static io.regionfs.base.model.InodePermissions.READ;
 
 import io.regionfs.base.model.AttributeChange;
 import io.regionfs.base.model.Attributes;
@@ -50,7 +50,7 @@ final class ClusterFiles {
   /**
    * AccessDeniedException if this program may not do that.
    *
-   * @param wanted a sum of constants of {@link io.regionfs.base.model.ProtectedInode}
+   * @param wanted a sum of constants of {@link io.regionfs.base.model.InodePermissions}
    */
   void checkAccess(ClusterPath path, int wanted) throws IOException {
     requests.ask(path, () -> readable(walk.find(path, true), true, wanted));

@@ -5,7 +5,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FileType;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.model.ProtectedInode;
+import io.regionfs.base.model.InodePermissions;
 import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.fs.FileSystem;
 import java.io.IOException;
@@ -95,7 +95,7 @@ final class ClusterWatchService implements WatchService {
     if (directory.type() != FileType.DIRECTORY) {
       throw new NotDirectoryException(path.toString());
     }
-    fileSystem.files().checkAccess(path, ProtectedInode.READ);
+    fileSystem.files().checkAccess(path, InodePermissions.READ);
     InodeId inode = directory.inode();
     boolean withAttributes = ClusterWatchKey.needsAttributes(kinds);
     DirectorySnapshot now =

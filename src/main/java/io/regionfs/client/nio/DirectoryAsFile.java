@@ -17,7 +17,7 @@ final class DirectoryAsFile implements OpenFile {
   }
 
   @Override
-  public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
+  public void read(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
     throw refusal();
   }
 

@@ -6,10 +6,10 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FileType;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.InodePermissions;
 import io.regionfs.base.model.Name;
-import io.regionfs.base.model.ProtectedInode;
 import io.regionfs.fs.FileSystem;
-import io.regionfs.fs.ProtectedInodes;
+import io.regionfs.fs.InodePermissionsLookup;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -27,7 +27,7 @@ final class PathWalk {
   private static final byte[] DOT_DOT = {'.', '.'};
 
   private final FileSystem fileSystem;
-  private final ProtectedInodes inodes;
+  private final InodePermissionsLookup inodes;
   private final Credentials who;
 
   /**
@@ -56,7 +56,7 @@ final class PathWalk {
 
   PathWalk(FileSystem fileSystem, Credentials who) {
     this.fileSystem = fileSystem;
-    this.inodes = new ProtectedInodes(fileSystem);
+    this.inodes = new InodePermissionsLookup(fileSystem);
     this.who = who;
   }
 
@@ -134,7 +134,7 @@ final class PathWalk {
       if (next.length == 0) {
         return null; // the empty path
       }
-      requireAccess(directory, ProtectedInode.EXECUTE);
+      requireAccess(directory, InodePermissions.EXECUTE);
       if (Arrays.equals(next, DOT)) {
         return null;
       }

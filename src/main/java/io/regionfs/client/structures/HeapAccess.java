@@ -32,7 +32,7 @@ public final class HeapAccess implements AutoCloseable {
 
   private static final long NONE = 0;
 
-  private final Steps steps;
+  private final OrderedBatch batch;
   private final SizeSource size;
   private final WordLock lock;
   private final ByteBuffer bytes;
@@ -48,11 +48,11 @@ public final class HeapAccess implements AutoCloseable {
   }
 
   /** Closes the steps with itself. */
-  public HeapAccess(Steps steps, SizeSource size, LockClock clock) {
-    this.steps = steps;
+  public HeapAccess(OrderedBatch batch, SizeSource size, LockClock clock) {
+    this.batch = batch;
     this.size = size;
-    this.lock = new WordLock(steps, clock);
-    this.bytes = steps.bytes();
+    this.lock = new WordLock(batch, clock);
+    this.bytes = batch.bytes();
     this.changes = new HeapLog(bytes, LOG_AT);
     this.found = new HeapLog(bytes, HeapLayout.LOG);
   }
@@ -284,7 +284,7 @@ public final class HeapAccess implements AutoCloseable {
       commit();
     } finally {
       closed = true;
-      steps.close();
+      batch.close();
     }
   }
 }

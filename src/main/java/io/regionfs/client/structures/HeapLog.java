@@ -63,13 +63,13 @@ final class HeapLog {
   }
 
   /** Adds steps that write the log, make the changes and remove the log. */
-  void addTo(Steps steps) {
+  void addTo(OrderedBatch batch) {
     bytes.putLong(position, count);
     bytes.putLong(position + HASH, hash());
-    steps.write(HeapLayout.LOG, position, ENTRIES + count * ENTRY_BYTES);
+    batch.write(HeapLayout.LOG, position, ENTRIES + count * ENTRY_BYTES);
     for (int i = 0; i < count; i++) {
-      steps.writeWord(bytes.getLong(entry(i)), bytes.getLong(entry(i) + Long.BYTES));
+      batch.writeWord(bytes.getLong(entry(i)), bytes.getLong(entry(i) + Long.BYTES));
     }
-    steps.writeWord(HeapLayout.LOG, 0);
+    batch.writeWord(HeapLayout.LOG, 0);
   }
 }

@@ -2,7 +2,7 @@ package io.regionfs.client.structures;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.memory.MappedMemory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -34,14 +34,14 @@ public final class RecordAccess {
   private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   private final RecordLayout layout;
-  private final Steps steps;
+  private final OrderedBatch batch;
   private final WordLock lock;
   private final LockClock clock;
 
-  public RecordAccess(RecordLayout layout, Steps steps, LockClock clock) {
+  public RecordAccess(RecordLayout layout, OrderedBatch batch, LockClock clock) {
     this.layout = layout;
-    this.steps = steps;
-    this.lock = new WordLock(steps, clock);
+    this.batch = batch;
+    this.lock = new WordLock(batch, clock);
     this.clock = clock;
   }
 
@@ -49,9 +49,9 @@ public final class RecordAccess {
     long before = NONE;
     long start = clock.nanoTime();
     while (true) {
-      steps.clear();
-      steps.read(at, 0, layout.bytes());
-      steps.run();
+      batch.clear();
+      batch.read(at, 0, layout.bytes());
+      batch.run();
       long even = wholeVersion(0);
       long odd = wholeVersion(1);
       long newest = Math.max(even, odd);
@@ -70,7 +70,7 @@ public final class RecordAccess {
 
   /** The version of a copy, or NONE if it is not whole. */
   private long wholeVersion(int parity) {
-    ByteBuffer bytes = steps.bytes();
+    ByteBuffer bytes = batch.bytes();
     int copy = layout.copy(parity);
     long version = bytes.getLong(copy + RecordLayout.VERSION);
     long hash = bytes.getLong(copy + RecordLayout.HASH);
@@ -82,7 +82,7 @@ public final class RecordAccess {
   }
 
   private long hash(int copy, long version) {
-    return XxHash64.of(steps.bytes(), copy + RecordLayout.PAYLOAD, layout.payload(), version);
+    return XxHash64.of(batch.bytes(), copy + RecordLayout.PAYLOAD, layout.payload(), version);
   }
 
   private void copyOut(long version, ByteBuffer into) {
@@ -93,7 +93,7 @@ public final class RecordAccess {
         into.put(position + i, (byte) 0);
       }
     } else {
-      into.put(position, steps.bytes(), layout.copy(version) + RecordLayout.PAYLOAD, length);
+      into.put(position, batch.bytes(), layout.copy(version) + RecordLayout.PAYLOAD, length);
     }
     raiseFaultOf(into);
     into.position(position + length);
@@ -101,7 +101,7 @@ public final class RecordAccess {
 
   /** The program's buffer may be the mapping of a file that has become shorter. */
   private static void raiseFaultOf(ByteBuffer buffer) {
-    if (Memory.isMapped(buffer)) {
+    if (RawMemory.isMapped(buffer)) {
       MappedMemory.raisePendingFault();
     }
   }
@@ -117,7 +117,7 @@ public final class RecordAccess {
     }
     long next = Math.max(0, current) + 1;
     int copy = layout.copy(next);
-    ByteBuffer bytes = steps.bytes();
+    ByteBuffer bytes = batch.bytes();
     try {
       bytes.put(copy + RecordLayout.PAYLOAD, from, from.position(), layout.payload());
       raiseFaultOf(from);

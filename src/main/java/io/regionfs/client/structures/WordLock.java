@@ -29,21 +29,21 @@ final class WordLock {
   private static final Backoff BACKOFF =
       new Backoff(Duration.ofNanos(20_000), Duration.ofMillis(2));
 
-  private final Steps steps;
+  private final OrderedBatch batch;
   private final LockClock clock;
   private long word;
   private long token;
   private long since;
 
-  WordLock(Steps steps, LockClock clock) {
-    this.steps = steps;
+  WordLock(OrderedBatch batch, LockClock clock) {
+    this.batch = batch;
     this.clock = clock;
   }
 
   /** Adds steps. Adds the same ones if it is called again. */
   @FunctionalInterface
   interface Part {
-    void addTo(Steps steps) throws IOException;
+    void addTo(OrderedBatch batch) throws IOException;
   }
 
   /**
@@ -61,8 +61,8 @@ final class WordLock {
     token = clock.newToken();
     for (int failures = 1; !tryAcquire(expected, reads); failures++) {
       long now = clock.nanoTime();
-      if (steps.old() != seen) {
-        seen = steps.old();
+      if (batch.old() != seen) {
+        seen = batch.old();
         seenSince = now;
       }
       expected = now - seenSince > ABANDONED_NANOS ? seen : 0;
@@ -76,13 +76,13 @@ final class WordLock {
   private boolean tryAcquire(long expected, Part reads) throws IOException {
     while (true) {
       since = clock.nanoTime();
-      steps.clear();
-      steps.compareAndSwap(word, expected, token);
-      reads.addTo(steps);
+      batch.clear();
+      batch.compareAndSwap(word, expected, token);
+      reads.addTo(batch);
       try {
-        steps.run();
+        batch.run();
         // An earlier attempt of unknown outcome may have taken it.
-        return steps.old() == expected || steps.old() == token;
+        return batch.old() == expected || batch.old() == token;
       } catch (FsException e) {
         if (e.errno() != Errno.ECONNRESET) {
           throw e;
@@ -120,14 +120,14 @@ final class WordLock {
         }
         throw new FsException(Errno.ECONNRESET, "the lock at " + word + " was lost");
       }
-      steps.clear();
-      part.addTo(steps);
+      batch.clear();
+      part.addTo(batch);
       if (release) {
-        steps.writeWord(word, 0);
+        batch.writeWord(word, 0);
       }
-      steps.keepConnection();
+      batch.keepConnection();
       try {
-        steps.run();
+        batch.run();
         return;
       } catch (FsException e) {
         if (e.errno() != Errno.ECONNRESET) {
@@ -141,11 +141,11 @@ final class WordLock {
 
   /** Frees the lock after steps that could not be carried out at all. */
   private void free(FsException failure) {
-    steps.clear();
-    steps.writeWord(word, 0);
-    steps.keepConnection();
+    batch.clear();
+    batch.writeWord(word, 0);
+    batch.keepConnection();
     try {
-      steps.run();
+      batch.run();
     } catch (IOException | FsException e) {
       failure.addSuppressed(e);
     }

@@ -3,7 +3,7 @@
  * io.regionfs}. Those turn an {@code FsException} from here into a {@code RegionException}.
  *
  * <p>Invariant: a structure stays whole if a program ends, or its connection breaks, after any of
- * its {@code Steps}.
+ * its {@code OrderedBatch}.
  */
 @NullMarked
 package io.regionfs.client.structures;

@@ -33,7 +33,7 @@ public record ArchivedFile(
     String link,
     @Nullable String sameAs,
     long size,
-    List<Segment> segments,
+    List<DataExtent> segments,
     @Nullable Instant accessed,
     Instant modified,
     Map<String, byte[]> xattrs,
@@ -67,7 +67,7 @@ public record ArchivedFile(
         Map.of(), null);
   }
 
-  public ArchivedFile withContents(long length, List<Segment> data, Instant time) {
+  public ArchivedFile withContents(long length, List<DataExtent> data, Instant time) {
     return new ArchivedFile(
         name, type, mode, uid, gid, major, minor, link, sameAs, length, data, accessed, time,
         xattrs, stripes);

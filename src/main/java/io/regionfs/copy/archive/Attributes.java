@@ -1,11 +1,11 @@
 package io.regionfs.copy.archive;
 
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.NativeText;
 import io.regionfs.base.posix.PosixAcl;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -44,7 +44,7 @@ public final class Attributes {
 
   /** Files will be made in a directory that was there before the copy. */
   public void noteExisting(int parent, String name) throws SystemCallException {
-    inheritsAcl |= FilesAt.xattr(parent, name, PosixAcl.DEFAULT) != null;
+    inheritsAcl |= AtSyscalls.xattr(parent, name, PosixAcl.DEFAULT) != null;
   }
 
   /** A step that may fail without the others. */
@@ -75,8 +75,8 @@ public final class Attributes {
           attribute,
           failures,
           bytes.length == 0
-              ? () -> FilesAt.removeXattr(parent, name, attribute)
-              : () -> FilesAt.setXattr(parent, name, attribute, bytes));
+              ? () -> AtSyscalls.removeXattr(parent, name, attribute)
+              : () -> AtSyscalls.setXattr(parent, name, attribute, bytes));
     });
     return failures;
   }
@@ -86,10 +86,11 @@ public final class Attributes {
    *
    * @param reach the users whom the file may admit at most
    */
-  public List<Failure> apply(ArchivedFile file, Audience reach, int parent, String name) {
+  public List<Failure> apply(ArchivedFile file, EffectiveAccess reach, int parent, String name) {
     List<Failure> failures = new ArrayList<>();
     if (givesOwners) {
-      attempt("its owner", failures, () -> FilesAt.setOwner(parent, name, file.uid(), file.gid()));
+      attempt(
+          "its owner", failures, () -> AtSyscalls.setOwner(parent, name, file.uid(), file.gid()));
     }
     // Set-id bits must not give the rights of whoever loads in place of those of the owner.
     boolean owned =
@@ -98,7 +99,7 @@ public final class Attributes {
     setXattrs(file, parent, name, failures);
     if (file.type() != FileStat.SYMLINK) {
       int allowed = setAccessAcl(file, mode, reach, parent, name, failures);
-      attempt("its mode", failures, () -> FilesAt.setMode(parent, name, allowed));
+      attempt("its mode", failures, () -> AtSyscalls.setMode(parent, name, allowed));
       if (file.isDirectory()) {
         attempt("its ACL", failures, () -> setDefaultAcl(file, parent, name));
       }
@@ -123,12 +124,12 @@ public final class Attributes {
           file.isDirectory()
               && (PlacementAttributes.ofDirectories().contains(attribute)
                   || EvictionAttributes.isOfDirectory(attribute)
-                  || attribute.equals(Caches.HIDDEN));
+                  || attribute.equals(CacheCopyRules.HIDDEN));
       if (!ArchivedXattrs.isAcl(attribute) && !isSet) {
         attempt(
-            NativeText.shown(attribute),
+            RawNames.shown(attribute),
             failures,
-            () -> FilesAt.setXattr(parent, name, attribute, xattr.getValue()));
+            () -> AtSyscalls.setXattr(parent, name, attribute, xattr.getValue()));
       }
     }
   }
@@ -137,7 +138,7 @@ public final class Attributes {
     attempt(
         "its time",
         failures,
-        () -> FilesAt.setTimes(parent, name, file.accessed(), file.modified()));
+        () -> AtSyscalls.setTimes(parent, name, file.accessed(), file.modified()));
   }
 
   /**
@@ -147,36 +148,38 @@ public final class Attributes {
   private int setAccessAcl(
       ArchivedFile file,
       int mode,
-      Audience reach,
+      EffectiveAccess reach,
       int parent,
       String name,
       List<Failure> failures) {
     byte[] text = file.xattrs().get(ArchivedXattrs.ACCESS_ACL);
     try {
-      int grouped = new Audience(file.gid(), mode).keepGroup(parent, name);
+      int grouped = new EffectiveAccess(file.gid(), mode).keepGroup(parent, name);
       // An ACL can give the bits of the group to any user.
-      boolean groupCounts = text == null && !reach.equals(Audience.EVERYBODY);
+      boolean groupCounts = text == null && !reach.equals(EffectiveAccess.EVERYBODY);
       int allowed =
           grouped
               & reach.limit(
-                  groupCounts ? Audience.of(FilesAt.stat(parent, name)) : Audience.EVERYBODY);
+                  groupCounts
+                      ? EffectiveAccess.of(AtSyscalls.stat(parent, name))
+                      : EffectiveAccess.EVERYBODY);
       int before = failures.size();
       attempt("its ACL", failures, () -> setAcl(PosixAcl.ACCESS, text, allowed, parent, name));
       boolean hasFailed = failures.size() > before;
-      if (text != null && FilesAt.xattr(parent, name, PosixAcl.ACCESS) == null) {
-        return allowed & (Audience.ofSource(file).mode() | ~Audience.NOT_OWNER);
+      if (text != null && AtSyscalls.xattr(parent, name, PosixAcl.ACCESS) == null) {
+        return allowed & (EffectiveAccess.ofSource(file).mode() | ~EffectiveAccess.NOT_OWNER);
       }
-      return hasFailed ? mode & ~Audience.NOT_OWNER : allowed;
+      return hasFailed ? mode & ~EffectiveAccess.NOT_OWNER : allowed;
     } catch (SystemCallException e) {
       failures.add(new Failure("its group", e.errno(), e.getMessage()));
-      return mode & ~Audience.NOT_OWNER;
+      return mode & ~EffectiveAccess.NOT_OWNER;
     }
   }
 
   private void setDefaultAcl(ArchivedFile directory, int parent, String name)
       throws SystemCallException {
     byte[] text = directory.xattrs().get(ArchivedXattrs.DEFAULT_ACL);
-    setAcl(PosixAcl.DEFAULT, text, Audience.NOT_OWNER, parent, name);
+    setAcl(PosixAcl.DEFAULT, text, EffectiveAccess.NOT_OWNER, parent, name);
   }
 
   /**
@@ -186,9 +189,9 @@ public final class Attributes {
       throws SystemCallException {
     if (text != null) {
       byte[] acl = AclText.parse(new String(text, StandardCharsets.UTF_8));
-      FilesAt.setXattr(parent, name, attribute, PosixAcl.limitedTo(mode, acl));
-    } else if (inheritsAcl && FilesAt.xattr(parent, name, attribute) != null) {
-      FilesAt.removeXattr(parent, name, attribute);
+      AtSyscalls.setXattr(parent, name, attribute, PosixAcl.limitedTo(mode, acl));
+    } else if (inheritsAcl && AtSyscalls.xattr(parent, name, attribute) != null) {
+      AtSyscalls.removeXattr(parent, name, attribute);
     }
   }
 }

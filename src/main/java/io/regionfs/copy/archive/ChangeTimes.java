@@ -1,7 +1,7 @@
 package io.regionfs.copy.archive;
 
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.SystemCallException;
 import java.time.Duration;
@@ -66,8 +66,8 @@ public final class ChangeTimes {
   static Filesystem of(DirectorySink sink) {
     return (path, accessed) -> {
       DirectorySink.Place place = sink.place(path, false);
-      FilesAt.setTimes(place.directory(), place.name(), accessed, null);
-      return FilesAt.stat(place.directory(), place.name()).changed();
+      AtSyscalls.setTimes(place.directory(), place.name(), accessed, null);
+      return AtSyscalls.stat(place.directory(), place.name()).changed();
     };
   }
 
@@ -84,13 +84,13 @@ public final class ChangeTimes {
    */
   public static void order(String directory, List<String> paths, Runnable progress)
       throws SystemCallException {
-    int root = FilesAt.openDirectory(directory);
+    int root = AtSyscalls.openDirectory(directory);
     try (DirectorySink sink = new DirectorySink(root, new Parents(root), false, new Progress())) {
       ChangeTimes times = new ChangeTimes(of(sink));
       for (String path : paths) {
         try {
           DirectorySink.Place place = sink.place(path, false);
-          FileStat stat = FilesAt.stat(place.directory(), place.name());
+          FileStat stat = AtSyscalls.stat(place.directory(), place.name());
           times.add(path, stat.accessed(), stat.modified(), stat.isDirectory(), stat.size());
         } catch (SystemCallException e) {
           // It has vanished, is evicted, or lies below a closed directory.
@@ -200,12 +200,13 @@ public final class ChangeTimes {
    * without any number form a series with their siblings of the same extension.
    */
   private static String seriesOf(String path) {
-    String numbered = FileNames.upwards(path).filter(FileNames::isNumbered).findFirst().orElse("");
+    String numbered =
+        ArchivePaths.upwards(path).filter(ArchivePaths::isNumbered).findFirst().orElse("");
     if (!numbered.isEmpty()) {
-      return FileNames.stem(numbered) + path.substring(numbered.length());
+      return ArchivePaths.stem(numbered) + path.substring(numbered.length());
     }
-    String name = FileNames.last(path);
+    String name = ArchivePaths.last(path);
     int dot = name.lastIndexOf('.');
-    return FileNames.parent(path) + "/*" + (dot < 0 ? "" : name.substring(dot));
+    return ArchivePaths.parent(path) + "/*" + (dot < 0 ? "" : name.substring(dot));
   }
 }

@@ -1,6 +1,6 @@
 package io.regionfs.copy.archive;
 
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.SystemCallException;
 import org.jspecify.annotations.Nullable;
@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param opened whether {@link #close} closes the directory
  */
 public record DeepPath(int directory, String path, boolean opened) implements AutoCloseable {
-  /** Leaves room for what {@link FilesAt} puts before a path. */
+  /** Leaves room for what {@link AtSyscalls} puts before a path. */
   private static final int MOST_BYTES = 4000;
 
   /** A system call, or a few, on one file. */
@@ -33,8 +33,8 @@ public record DeepPath(int directory, String path, boolean opened) implements Au
     while (reached.path.length() > MOST_BYTES) {
       try (DeepPath above = reached) {
         int slash = above.path.lastIndexOf('/', MOST_BYTES);
-        int flags = FilesAt.O_PATH | FilesAt.O_NOFOLLOW | LibC.O_DIRECTORY;
-        int below = FilesAt.open(above.directory, above.path.substring(0, slash), flags, 0);
+        int flags = AtSyscalls.O_PATH | AtSyscalls.O_NOFOLLOW | LibC.O_DIRECTORY;
+        int below = AtSyscalls.open(above.directory, above.path.substring(0, slash), flags, 0);
         reached = new DeepPath(below, above.path.substring(slash + 1), true);
       }
     }

@@ -1,10 +1,10 @@
 package io.regionfs.copy.archive;
 
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import java.io.IOException;
 import java.util.List;
@@ -59,7 +59,7 @@ public final class DirectorySink implements AutoCloseable {
 
   private static Place place(Parents parents, String path, boolean makesParents)
       throws SystemCallException {
-    List<String> names = FileNames.of(path);
+    List<String> names = ArchivePaths.of(path);
     Integer parent = parents.of(names, makesParents);
     if (parent == null) {
       throw new SystemCallException(Errno.ENOENT.code(), "No such file or directory");
@@ -72,13 +72,13 @@ public final class DirectorySink implements AutoCloseable {
       throws IOException {
     switch (file.type()) {
       case FileStat.FILE -> makeFile(file, contents, parent, name);
-      case FileStat.SYMLINK -> FilesAt.makeSymlink(file.link(), parent, name);
-      case FileStat.FIFO -> FilesAt.makeSpecial(parent, name, FileStat.FIFO | NEW_FILE, 0, 0);
+      case FileStat.SYMLINK -> AtSyscalls.makeSymlink(file.link(), parent, name);
+      case FileStat.FIFO -> AtSyscalls.makeSpecial(parent, name, FileStat.FIFO | NEW_FILE, 0, 0);
       case FileStat.CHARACTER_DEVICE, FileStat.BLOCK_DEVICE -> {
         if (file.major() >>> MAJOR_BITS != 0 || file.minor() >>> MINOR_BITS != 0) {
           throw new IllegalArgumentException("its device numbers are out of range");
         }
-        FilesAt.makeSpecial(parent, name, file.type() | NEW_FILE, file.major(), file.minor());
+        AtSyscalls.makeSpecial(parent, name, file.type() | NEW_FILE, file.major(), file.minor());
       }
       default -> throw new IllegalArgumentException("members of this type are not supported");
     }
@@ -104,7 +104,7 @@ public final class DirectorySink implements AutoCloseable {
   public void link(String existing, int parent, String name) throws SystemCallException {
     try (Parents own = new Parents(root)) {
       Place from = place(own, existing, false);
-      FilesAt.link(from.directory, from.name, parent, name);
+      AtSyscalls.link(from.directory, from.name, parent, name);
     }
   }
 
@@ -115,20 +115,19 @@ public final class DirectorySink implements AutoCloseable {
    */
   public void discard(String path, int parent, String name) {
     try {
-      FilesAt.remove(parent, name, false);
+      AtSyscalls.remove(parent, name, false);
     } catch (SystemCallException e) {
       if (e.errno() != Errno.ENOENT.code()) {
-        progress.problem(
-            path, "a part is left as " + NativeText.shown(name) + ": " + e.getMessage());
+        progress.problem(path, "a part is left as " + RawNames.shown(name) + ": " + e.getMessage());
       }
     }
   }
 
   /** Returns when all that this host has written to the filesystem is on its disks. */
   public void sync() throws SystemCallException {
-    int directory = FilesAt.open(root, ".", LibC.O_RDONLY | LibC.O_DIRECTORY, 0);
+    int directory = AtSyscalls.open(root, ".", LibC.O_RDONLY | LibC.O_DIRECTORY, 0);
     try {
-      var _ = FilesAt.checked(LibC.INSTANCE.syncfs(directory));
+      var _ = AtSyscalls.checked(LibC.INSTANCE.syncfs(directory));
     } finally {
       LibC.INSTANCE.close(directory);
     }

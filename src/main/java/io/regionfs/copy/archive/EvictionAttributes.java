@@ -1,8 +1,8 @@
 package io.regionfs.copy.archive;
 
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -48,9 +48,9 @@ public final class EvictionAttributes {
   public static Optional<Path> evictingAbove(Path directory) throws SystemCallException {
     Path evicting = null;
     Set<String> undecided = new HashSet<>(List.of(EVICT, TTL));
-    long filesystem = FilesAt.stat(NativeText.of(directory)).filesystem();
+    long filesystem = AtSyscalls.stat(RawNames.of(directory)).filesystem();
     for (Path at = directory;
-        at != null && FilesAt.stat(NativeText.of(at)).filesystem() == filesystem;
+        at != null && AtSyscalls.stat(RawNames.of(at)).filesystem() == filesystem;
         at = at.getParent()) {
       if (valueAt(at, PINNED).equals("1")) {
         return Optional.empty();
@@ -71,7 +71,7 @@ public final class EvictionAttributes {
   private static String valueAt(Path directory, String attribute) throws SystemCallException {
     byte[] value =
         Files.isReadable(directory)
-            ? FilesAt.xattr(FilesAt.AT_FDCWD, NativeText.of(directory), attribute)
+            ? AtSyscalls.xattr(AtSyscalls.AT_FDCWD, RawNames.of(directory), attribute)
             : null;
     return value == null ? "" : new String(value, StandardCharsets.ISO_8859_1);
   }

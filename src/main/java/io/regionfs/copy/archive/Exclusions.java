@@ -1,6 +1,6 @@
 package io.regionfs.copy.archive;
 
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import java.nio.file.FileSystems;
 import java.nio.file.Path;
 import java.nio.file.PathMatcher;
@@ -55,6 +55,6 @@ public final class Exclusions {
   }
 
   public boolean matches(String name) {
-    return matchers.stream().anyMatch(one -> one.matches(Path.of("/" + NativeText.shown(name))));
+    return matchers.stream().anyMatch(one -> one.matches(Path.of("/" + RawNames.shown(name))));
   }
 }

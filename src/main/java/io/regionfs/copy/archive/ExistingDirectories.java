@@ -1,7 +1,7 @@
 package io.regionfs.copy.archive;
 
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.SystemCallException;
 import java.util.HashMap;
@@ -9,7 +9,7 @@ import java.util.Map;
 
 /**
  * The directories that a disk had before a load. They keep their owners, groups, modes and ACLs,
- * and their new entries follow the rule of {@link Audience}. For one thread.
+ * and their new entries follow the rule of {@link EffectiveAccess}. For one thread.
  */
 final class ExistingDirectories {
   private static final int OWNER = 0700;
@@ -21,7 +21,7 @@ final class ExistingDirectories {
    * @param mode before the load
    * @param mayClose false if that would shut out the owner of the entries
    */
-  private record Existing(int mode, Audience reach, boolean mayClose) {}
+  private record Existing(int mode, EffectiveAccess reach, boolean mayClose) {}
 
   ExistingDirectories(Progress progress) {
     this.progress = progress;
@@ -29,10 +29,12 @@ final class ExistingDirectories {
 
   /** To be called before the load changes the directory, and after its parent's call. */
   void add(String path, ArchivedFile member, int parent, String name) throws SystemCallException {
-    FileStat stat = FilesAt.stat(parent, name);
+    FileStat stat = AtSyscalls.stat(parent, name);
     int user = LibC.INSTANCE.getuid();
-    Audience reach =
-        reachOf(path).through(Audience.ofSource(member)).behind(Audience.ofCopy(parent, name));
+    EffectiveAccess reach =
+        reachOf(path)
+            .through(EffectiveAccess.ofSource(member))
+            .behind(EffectiveAccess.ofCopy(parent, name));
     int mode = byPath.containsKey(path) ? byPath.get(path).mode : stat.mode();
     byPath.put(path, new Existing(mode, reach, stat.uid() == (user == 0 ? member.uid() : user)));
   }
@@ -42,24 +44,24 @@ final class ExistingDirectories {
   }
 
   /** The users whom the member with this path may admit. */
-  Audience reachOf(String path) {
-    Existing directory = path.isEmpty() ? null : byPath.get(FileNames.parent(path));
-    return directory == null ? Audience.EVERYBODY : directory.reach;
+  EffectiveAccess reachOf(String path) {
+    Existing directory = path.isEmpty() ? null : byPath.get(ArchivePaths.parent(path));
+    return directory == null ? EffectiveAccess.EVERYBODY : directory.reach;
   }
 
   /** Closes the directory of a member that relies on it, before the member is made. */
   void prepareFor(String path, ArchivedFile member, int parent) {
-    String above = FileNames.parent(path);
+    String above = ArchivePaths.parent(path);
     Existing directory = byPath.get(above);
     if (directory == null
         || !directory.mayClose
-        || reachOf(path).equals(Audience.EVERYBODY)
-        || !Audience.reliesOnDirectory(member.type(), member.mode())) {
+        || reachOf(path).equals(EffectiveAccess.EVERYBODY)
+        || !EffectiveAccess.reliesOnDirectory(member.type(), member.mode())) {
       return;
     }
     try {
       directory.reach.close(parent, ".");
-      Audience closed = Audience.ofCopy(parent, ".");
+      EffectiveAccess closed = EffectiveAccess.ofCopy(parent, ".");
       byPath.put(above, new Existing(directory.mode, directory.reach.behind(closed), false));
       progress.warning(
           above,
@@ -74,9 +76,9 @@ final class ExistingDirectories {
   void restoreMode(String path, int parent, String name) throws SystemCallException {
     Existing directory = byPath.get(path);
     int lent = directory == null ? 0 : OWNER & ~directory.mode;
-    int mode = FilesAt.stat(parent, name).mode() & ~FileStat.TYPE;
+    int mode = AtSyscalls.stat(parent, name).mode() & ~FileStat.TYPE;
     if ((mode & lent) != 0) {
-      FilesAt.setMode(parent, name, mode & ~lent);
+      AtSyscalls.setMode(parent, name, mode & ~lent);
     }
   }
 }

@@ -1,6 +1,6 @@
 package io.regionfs.copy.archive;
 
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import java.io.IOException;
 
 /**
@@ -18,7 +18,7 @@ public final class FileChangedException extends IOException {
   }
 
   private FileChangedException(String name, String how, boolean hasGivenWay) {
-    super((name.isEmpty() ? "." : NativeText.shown(name)) + " " + how);
+    super((name.isEmpty() ? "." : RawNames.shown(name)) + " " + how);
     this.name = name;
     this.hasGivenWay = hasGivenWay;
   }

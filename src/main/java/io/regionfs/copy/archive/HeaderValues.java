@@ -1,6 +1,6 @@
 package io.regionfs.copy.archive;
 
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Set;
@@ -90,14 +90,13 @@ record HeaderValues(String name, TarHeader header, PaxRecords pax, Progress prog
   private void invalid(String key, String value) {
     progress.problem(
         name,
-        "the archive's %s '%s' is not valid and is not set"
-            .formatted(key, NativeText.shown(value)));
+        "the archive's %s '%s' is not valid and is not set".formatted(key, RawNames.shown(value)));
   }
 
   void warnOfUnknownKeywords() {
     for (String key : pax.all().keySet()) {
       if (!KNOWN.contains(key) && !key.startsWith(SparseMap.PREFIX) && !ArchivedXattrs.isKey(key)) {
-        progress.warning(name, "the header keyword '" + NativeText.shown(key) + "' is ignored");
+        progress.warning(name, "the header keyword '" + RawNames.shown(key) + "' is ignored");
       }
     }
   }

@@ -4,7 +4,7 @@ import static io.regionfs.copy.archive.PlacementAttributes.INHERITED_BY_FILES;
 import static io.regionfs.copy.archive.PlacementAttributes.NO_STRIPES;
 import static io.regionfs.copy.archive.PlacementAttributes.STRIPE;
 
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.SystemCallException;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
@@ -29,7 +29,7 @@ final class LoadedPlacement {
 
   LoadedPlacement(int target) throws SystemCallException {
     for (String attribute : PlacementAttributes.ofDirectories()) {
-      byte[] value = FilesAt.xattr(target, ".", attribute);
+      byte[] value = AtSyscalls.xattr(target, ".", attribute);
       if (value != null) {
         defaults.put(attribute, new String(value, StandardCharsets.ISO_8859_1));
       }

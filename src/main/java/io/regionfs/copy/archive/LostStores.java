@@ -1,8 +1,8 @@
 package io.regionfs.copy.archive;
 
 import io.regionfs.base.model.FileHealth;
-import io.regionfs.base.posix.FilesAt;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.AtSyscalls;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -46,7 +46,7 @@ public final class LostStores {
   /** Returns when each earlier store, on any host, is in its file or has marked it. */
   public static void writeBackAll(int directory) throws IOException {
     try {
-      var _ = FilesAt.xattr(directory, ".", WRITE_BACK);
+      var _ = AtSyscalls.xattr(directory, ".", WRITE_BACK);
     } catch (SystemCallException e) {
       throw new IOException(
           "not all hosts have written their mappings back (%s): see 'regionfs status'"
@@ -57,12 +57,12 @@ public final class LostStores {
 
   /** False if no file of the directory's filesystem has a mark, so that none has to be asked. */
   public static boolean mayExist(int directory) throws SystemCallException {
-    return FilesAt.xattr(directory, ".", MARK) != null;
+    return AtSyscalls.xattr(directory, ".", MARK) != null;
   }
 
   /** For an open regular file. Null if it has no mark. */
   public static @Nullable Loss of(int descriptor) throws SystemCallException {
-    return parse(FilesAt.xattr(descriptor, MARK));
+    return parse(AtSyscalls.xattr(descriptor, MARK));
   }
 
   private static @Nullable Loss parse(byte @Nullable [] mark) {
@@ -77,8 +77,8 @@ public final class LostStores {
   /** Null if the name is gone, is no regular file, or has no mark. */
   public static @Nullable Loss of(int root, String name) {
     try (DeepPath at = DeepPath.of(root, name)) {
-      boolean isFile = FilesAt.stat(at.directory(), at.path()).isFile();
-      return isFile ? parse(FilesAt.xattr(at.directory(), at.path(), MARK)) : null;
+      boolean isFile = AtSyscalls.stat(at.directory(), at.path()).isFile();
+      return isFile ? parse(AtSyscalls.xattr(at.directory(), at.path(), MARK)) : null;
     } catch (SystemCallException e) {
       return null; // it is gone, or a copy fails at it too
     }
@@ -89,7 +89,7 @@ public final class LostStores {
    * files that are gone. Empty if there are none.
    */
   public static String unreported(int directory) throws SystemCallException {
-    byte[] inodes = FilesAt.xattr(directory, ".", UNREPORTED);
+    byte[] inodes = AtSyscalls.xattr(directory, ".", UNREPORTED);
     if (inodes == null) {
       return "";
     }
@@ -153,7 +153,7 @@ public final class LostStores {
 
   private static String some(List<String> names) {
     String first =
-        names.stream().limit(MOST_NAMED).map(NativeText::shown).collect(Collectors.joining(", "));
+        names.stream().limit(MOST_NAMED).map(RawNames::shown).collect(Collectors.joining(", "));
     return first
         + (names.size() > MOST_NAMED ? " and " + (names.size() - MOST_NAMED) + " more" : "");
   }

@@ -1,8 +1,8 @@
 package io.regionfs.copy.archive;
 
 import io.regionfs.base.model.Errno;
-import io.regionfs.base.posix.FilesAt;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.AtSyscalls;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -34,11 +34,11 @@ public final class MountAttributes {
   }
 
   static @Nullable String version(int descriptor) throws SystemCallException {
-    return text(FilesAt.xattr(descriptor, VERSION));
+    return text(AtSyscalls.xattr(descriptor, VERSION));
   }
 
   static boolean hasVersion(DeepPath file) throws SystemCallException {
-    byte[] version = FilesAt.xattr(file.directory(), file.path(), VERSION);
+    byte[] version = AtSyscalls.xattr(file.directory(), file.path(), VERSION);
     return version != null && version.length > 0;
   }
 
@@ -48,7 +48,8 @@ public final class MountAttributes {
    */
   public static void requireCurrent(int directory, String path) throws SystemCallException {
     try {
-      var _ = Caches.isOfOrigin(directory, path); // any stored attribute but an ACL would do
+      var _ =
+          CacheCopyRules.isOfOrigin(directory, path); // any stored attribute but an ACL would do
     } catch (SystemCallException e) {
       if (e.errno() == Errno.EIO.code()) {
         throw e;
@@ -65,7 +66,7 @@ public final class MountAttributes {
   public static String needs(int root, String name) {
     try {
       String hosts = attribute(root, name.isEmpty() ? "." : name, DEPENDS_ON);
-      return hosts == null ? "" : " (it depends on " + NativeText.shown(hosts) + ")";
+      return hosts == null ? "" : " (it depends on " + RawNames.shown(hosts) + ")";
     } catch (SystemCallException e) {
       return ""; // the caller reports its own failure
     }
@@ -102,7 +103,7 @@ public final class MountAttributes {
   private static @Nullable String attribute(int root, String name, String attribute)
       throws SystemCallException {
     try (DeepPath at = DeepPath.of(root, name)) {
-      return text(FilesAt.xattr(at.directory(), at.path(), attribute));
+      return text(AtSyscalls.xattr(at.directory(), at.path(), attribute));
     }
   }
 

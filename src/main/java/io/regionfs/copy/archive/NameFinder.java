@@ -1,7 +1,7 @@
 package io.regionfs.copy.archive;
 
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.SystemCallException;
 import java.util.ArrayDeque;
@@ -26,7 +26,7 @@ public final class NameFinder {
   /** The directories of caches that it has met, so that it tells once of each cache. */
   private final Set<String> caches = ConcurrentHashMap.newKeySet();
 
-  /** What a walk finds of {@link Caches} and of {@link OwnDirectories}. */
+  /** What a walk finds of {@link CacheCopyRules} and of {@link OwnDirectories}. */
   public enum Scope {
     /** Only the new files of writable caches. */
     OWN_FILES,
@@ -39,7 +39,7 @@ public final class NameFinder {
 
     /** A user who names a directory of a cache asks for the origin's files too. */
     public static Scope ofTop(int directory) {
-      return Caches.isInCache(directory) ? WITH_ORIGINS : OWN_FILES;
+      return CacheCopyRules.isInCache(directory) ? WITH_ORIGINS : OWN_FILES;
     }
   }
 
@@ -55,9 +55,9 @@ public final class NameFinder {
     /**
      * Returns the entries that the walk goes on with, in its order. Their directory is still open.
      */
-    default List<FilesAt.Entry> onListed(
-        int descriptor, String directory, List<FilesAt.Entry> entries) {
-      entries.sort(Comparator.comparing(FilesAt.Entry::name));
+    default List<AtSyscalls.Entry> onListed(
+        int descriptor, String directory, List<AtSyscalls.Entry> entries) {
+      entries.sort(Comparator.comparing(AtSyscalls.Entry::name));
       return entries;
     }
   }
@@ -103,7 +103,7 @@ public final class NameFinder {
   /**
    * @param prefix empty, or the directory's path with a slash
    */
-  private record Level(String prefix, Iterator<FilesAt.Entry> left) {}
+  private record Level(String prefix, Iterator<AtSyscalls.Entry> left) {}
 
   public <E extends Exception> void findAll(Receiver<E> receiver) throws E {
     receiver.found("");
@@ -120,7 +120,7 @@ public final class NameFinder {
       String directory, Predicate<String> known, Receiver<RuntimeException> receiver)
       throws SystemCallException {
     String prefix = directory.isEmpty() ? "" : directory + "/";
-    List<FilesAt.Entry> entries = list(directory, directory);
+    List<AtSyscalls.Entry> entries = list(directory, directory);
     entries.removeIf(entry -> known.test(prefix + entry.name()));
     find(new Level(prefix, entries.iterator()), receiver);
   }
@@ -131,7 +131,7 @@ public final class NameFinder {
     while (!levels.isEmpty()) {
       Level level = levels.pop();
       if (level.left.hasNext()) {
-        FilesAt.Entry entry = level.left.next();
+        AtSyscalls.Entry entry = level.left.next();
         if (level.left.hasNext()) {
           levels.push(level);
         }
@@ -158,18 +158,20 @@ public final class NameFinder {
     }
     boolean isCache = isReadOnlyCache(directory);
     if (isCache && caches.add(directory)) {
-      listener.onCache(directory, Caches.LEFT_OUT);
+      listener.onCache(directory, CacheCopyRules.LEFT_OUT);
     }
     return isCache;
   }
 
-  private List<FilesAt.Entry> list(String directory, String path) throws SystemCallException {
+  private List<AtSyscalls.Entry> list(String directory, String path) throws SystemCallException {
     try (DeepPath at = DeepPath.of(root, path.isEmpty() ? "." : path)) {
-      int flags = LibC.O_RDONLY | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW;
-      int descriptor = FilesAt.open(at.directory(), at.path(), flags, 0);
+      int flags = LibC.O_RDONLY | LibC.O_DIRECTORY | AtSyscalls.O_NOFOLLOW;
+      int descriptor = AtSyscalls.open(at.directory(), at.path(), flags, 0);
       try {
-        Caches.Listing listing =
-            scope == Scope.OWN_FILES ? Caches.list(descriptor) : Caches.listAll(descriptor);
+        CacheCopyRules.Listing listing =
+            scope == Scope.OWN_FILES
+                ? CacheCopyRules.list(descriptor)
+                : CacheCopyRules.listAll(descriptor);
         if (listing.onlyNew()) {
           warnOfOrigin(directory);
         }
@@ -180,7 +182,7 @@ public final class NameFinder {
     }
   }
 
-  private List<FilesAt.Entry> listOrNote(String directory, String path) {
+  private List<AtSyscalls.Entry> listOrNote(String directory, String path) {
     try {
       return list(directory, path);
     } catch (SystemCallException e) {
@@ -193,25 +195,25 @@ public final class NameFinder {
   private void warnOfOrigin(String directory) {
     if (caches.add(directory)
         && !directory.isEmpty()
-        && !caches.contains(FileNames.parent(directory))) {
-      listener.onCache(directory, Caches.ONLY_NEW_FILES);
+        && !caches.contains(ArchivePaths.parent(directory))) {
+      listener.onCache(directory, CacheCopyRules.ONLY_NEW_FILES);
     }
   }
 
   private boolean isReadOnlyCache(String name) {
     try (DeepPath at = DeepPath.of(root, name)) {
-      return Caches.isReadOnlyCache(at.directory(), at.path());
+      return CacheCopyRules.isReadOnlyCache(at.directory(), at.path());
     } catch (SystemCallException e) {
       return false; // reading it fails, too, and is noted then
     }
   }
 
-  private boolean isDirectory(String name, FilesAt.Entry entry) {
+  private boolean isDirectory(String name, AtSyscalls.Entry entry) {
     if (entry.type() != 0) {
       return entry.type() == FileStat.DIRECTORY;
     }
     try (DeepPath at = DeepPath.of(root, name)) {
-      return FilesAt.stat(at.directory(), at.path()).isDirectory();
+      return AtSyscalls.stat(at.directory(), at.path()).isDirectory();
     } catch (SystemCallException e) {
       return false; // reading it fails, too, and is noted then
     }

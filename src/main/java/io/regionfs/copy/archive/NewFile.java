@@ -2,10 +2,10 @@ package io.regionfs.copy.archive;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.SystemCallException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -25,7 +25,7 @@ import java.util.function.LongSupplier;
  */
 final class NewFile implements AutoCloseable {
   private static final int MODE = 0600;
-  private static final int FLAGS = FilesAt.O_WRONLY | FilesAt.O_NOFOLLOW;
+  private static final int FLAGS = AtSyscalls.O_WRONLY | AtSyscalls.O_NOFOLLOW;
   private static final int CLOSED = -1;
 
   /** Between closing and opening. A filesystem that is really full fails after their sum. */
@@ -50,7 +50,8 @@ final class NewFile implements AutoCloseable {
     this.directory = directory;
     this.name = name;
     this.awaitsRoom = awaitsRoom;
-    this.descriptor = FilesAt.open(directory, name, FLAGS | LibC.O_CREAT | FilesAt.O_EXCL, MODE);
+    this.descriptor =
+        AtSyscalls.open(directory, name, FLAGS | LibC.O_CREAT | AtSyscalls.O_EXCL, MODE);
   }
 
   /** Takes over the descriptor of an empty file. */
@@ -66,7 +67,7 @@ final class NewFile implements AutoCloseable {
         new ArchivedFile.Sink() {
           @Override
           public void write(ByteBuffer bytes, long offset) throws IOException {
-            NewFile.this.write(Memory.addressOf(bytes), bytes.limit(), offset);
+            NewFile.this.write(RawMemory.addressOf(bytes), bytes.limit(), offset);
             progress.bytes(bytes.limit());
           }
 
@@ -99,7 +100,7 @@ final class NewFile implements AutoCloseable {
         if (result >= 0) {
           return result;
         }
-        failure = FilesAt.failure();
+        failure = AtSyscalls.failure();
         reopensBefore = reopens;
       } finally {
         lock.readLock().unlock();
@@ -138,7 +139,7 @@ final class NewFile implements AutoCloseable {
 
   /** False if the name no longer leads to this file. */
   private boolean reopen(long pauseMillis) throws IOException {
-    FileStat before = FilesAt.stat(descriptor, "");
+    FileStat before = AtSyscalls.stat(descriptor, "");
     close();
     try {
       Thread.sleep(pauseMillis);
@@ -147,11 +148,11 @@ final class NewFile implements AutoCloseable {
       throw new InterruptedIOException("interrupted while waiting for room");
     }
     try {
-      descriptor = FilesAt.open(directory, name, FLAGS | LibC.O_NONBLOCK, 0);
+      descriptor = AtSyscalls.open(directory, name, FLAGS | LibC.O_NONBLOCK, 0);
     } catch (SystemCallException e) {
       return false;
     }
-    FileStat now = FilesAt.stat(descriptor, "");
+    FileStat now = AtSyscalls.stat(descriptor, "");
     return now.isFile() && now.inode() == before.inode() && now.filesystem() == before.filesystem();
   }
 
@@ -160,7 +161,7 @@ final class NewFile implements AutoCloseable {
     int open = descriptor;
     descriptor = CLOSED;
     if (open != CLOSED && LibC.INSTANCE.close(open) < 0) {
-      throw FilesAt.failure();
+      throw AtSyscalls.failure();
     }
   }
 }

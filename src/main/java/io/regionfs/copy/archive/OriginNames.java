@@ -1,8 +1,8 @@
 package io.regionfs.copy.archive;
 
 import io.regionfs.base.model.NewNamesPage;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.SystemCallException;
 import java.io.IOException;
 import java.time.Instant;
@@ -31,8 +31,8 @@ final class OriginNames {
 
   OriginNames(int root, Progress progress) throws SystemCallException {
     this.progress = progress;
-    if (Caches.isOfOrigin(root, ".")) {
-      directories.put("", FilesAt.stat(root, ".").modified());
+    if (CacheCopyRules.isOfOrigin(root, ".")) {
+      directories.put("", AtSyscalls.stat(root, ".").modified());
     }
   }
 
@@ -45,33 +45,33 @@ final class OriginNames {
     if (lists.contains(path)) {
       throw new IllegalArgumentException("the list of a cache's removed names needs its name");
     }
-    if (path.isEmpty() || !directories.containsKey(FileNames.parent(path))) {
+    if (path.isEmpty() || !directories.containsKey(ArchivePaths.parent(path))) {
       return false;
     }
-    FileStat there = FilesAt.statIfThere(parent, name);
+    FileStat there = AtSyscalls.statIfThere(parent, name);
     if (there == null
-        || (member.isDirectory() && Caches.takesEntries(there))
-        || !Caches.isOfOrigin(parent, name)) {
+        || (member.isDirectory() && CacheCopyRules.takesEntries(there))
+        || !CacheCopyRules.isOfOrigin(parent, name)) {
       return false;
     }
     if (there.modified().isAfter(member.modified())) {
       progress.warning(member.name(), "it hides a newer file of the cache's origin");
     }
-    return !there.isDirectory() || Caches.removeOfOrigin(parent, name);
+    return !there.isDirectory() || CacheCopyRules.removeOfOrigin(parent, name);
   }
 
   /** To be called for each existing directory. Returns whether it is one of a cache. */
   boolean takeIfOfOrigin(ArchivedFile member, String path, int parent, String name)
       throws SystemCallException {
-    if (!Caches.isOfOrigin(parent, name)) {
+    if (!CacheCopyRules.isOfOrigin(parent, name)) {
       return false;
     }
-    FileStat stat = FilesAt.stat(parent, name);
+    FileStat stat = AtSyscalls.stat(parent, name);
     directories.putIfAbsent(path, stat.modified());
     if (hasOwnRights(member) && (stat.mode() & OWNER) != OWNER) {
-      FilesAt.setMode(parent, name, stat.mode() | OWNER); // until the load ends
+      AtSyscalls.setMode(parent, name, stat.mode() | OWNER); // until the load ends
     }
-    Caches.hide(parent, name, Caches.hiddenBy(member.xattrs()));
+    CacheCopyRules.hide(parent, name, CacheCopyRules.hiddenBy(member.xattrs()));
     return true;
   }
 
@@ -81,14 +81,15 @@ final class OriginNames {
    *
    * @param reach the users whom its entries may admit at most
    */
-  void keepHiddenNames(ArchivedFile member, String path, Audience reach, int parent, String name)
+  void keepHiddenNames(
+      ArchivedFile member, String path, EffectiveAccess reach, int parent, String name)
       throws IOException {
-    Set<String> hidden = Caches.hiddenBy(member.xattrs());
+    Set<String> hidden = CacheCopyRules.hiddenBy(member.xattrs());
     if (hidden.isEmpty() || has(path)) {
       return;
     }
-    if (!has("") && FileNames.upwards(path).noneMatch(this::has)) {
-      RemovalList.add(hidden, Audience.ofSource(member), reach, parent, name);
+    if (!has("") && ArchivePaths.upwards(path).noneMatch(this::has)) {
+      RemovalList.add(hidden, EffectiveAccess.ofSource(member), reach, parent, name);
       lists.add(path.isEmpty() ? RemovalList.NAME : path + "/" + RemovalList.NAME);
     } else if (!hidden.equals(Set.of(NewNamesPage.OWN_RIGHTS))) {
       progress.warning(
@@ -102,7 +103,7 @@ final class OriginNames {
    */
   boolean applyList(ArchivedFile member, int parent, String name) throws IOException {
     Set<String> listed = RemovalList.namesIn(parent, name);
-    Caches.hide(parent, name, listed);
+    CacheCopyRules.hide(parent, name, listed);
     RemovalList.removeFrom(parent, name);
     return hasOwnRights(member) || listed.contains(NewNamesPage.OWN_RIGHTS);
   }
@@ -113,7 +114,7 @@ final class OriginNames {
 
   /** Otherwise the rights of such a directory go on following the origin. */
   private static boolean hasOwnRights(ArchivedFile directory) {
-    return Caches.hiddenBy(directory.xattrs()).contains(NewNamesPage.OWN_RIGHTS);
+    return CacheCopyRules.hiddenBy(directory.xattrs()).contains(NewNamesPage.OWN_RIGHTS);
   }
 
   /** The member as one of the cache's directories takes it: with the later of both times. */

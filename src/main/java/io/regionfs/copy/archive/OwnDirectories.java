@@ -1,6 +1,6 @@
 package io.regionfs.copy.archive;
 
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.SystemCallException;
 import java.util.regex.Pattern;
@@ -28,17 +28,18 @@ public final class OwnDirectories {
       return false;
     }
     try (DeepPath at = DeepPath.of(root, path)) {
-      return FilesAt.stat(at.directory(), at.path()).isDirectory() && hasOnlyMail(at);
+      return AtSyscalls.stat(at.directory(), at.path()).isDirectory() && hasOnlyMail(at);
     } catch (SystemCallException e) {
       return true; // it is another user's, a lost host's, or was removed by its copier
     }
   }
 
   private static boolean hasOnlyMail(DeepPath at) throws SystemCallException {
-    int flags = LibC.O_RDONLY | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW;
-    int descriptor = FilesAt.open(at.directory(), at.path(), flags, 0);
+    int flags = LibC.O_RDONLY | LibC.O_DIRECTORY | AtSyscalls.O_NOFOLLOW;
+    int descriptor = AtSyscalls.open(at.directory(), at.path(), flags, 0);
     try {
-      return FilesAt.list(descriptor).stream().allMatch(one -> MAIL.matcher(one.name()).matches());
+      return AtSyscalls.list(descriptor).stream()
+          .allMatch(one -> MAIL.matcher(one.name()).matches());
     } finally {
       LibC.INSTANCE.close(descriptor);
     }

@@ -1,7 +1,7 @@
 package io.regionfs.copy.archive;
 
 import io.regionfs.base.model.Errno;
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.SystemCallException;
 import java.util.ArrayDeque;
@@ -66,14 +66,14 @@ final class Parents implements AutoCloseable {
     closeAfter(same);
     for (String name : names.subList(path.size(), Math.max(0, names.size() - 1))) {
       int above = last();
-      int flags = FilesAt.O_PATH | FilesAt.O_NOFOLLOW | LibC.O_DIRECTORY;
+      int flags = AtSyscalls.O_PATH | AtSyscalls.O_NOFOLLOW | LibC.O_DIRECTORY;
       if (!exists(above, name)) {
         if (!make) {
           return null;
         }
         makeIfMissing(above, name, isShared ? PRIVATE : NEW_MODE);
       }
-      opened.addLast(FilesAt.open(above, name, flags, 0));
+      opened.addLast(AtSyscalls.open(above, name, flags, 0));
       path.add(name);
       if (opened.size() > MOST_OPEN) {
         LibC.INSTANCE.close(opened.removeFirst());
@@ -84,7 +84,7 @@ final class Parents implements AutoCloseable {
 
   private boolean exists(int directory, String name) throws SystemCallException {
     try {
-      var _ = FilesAt.stat(directory, name, isShared);
+      var _ = AtSyscalls.stat(directory, name, isShared);
       return true;
     } catch (SystemCallException e) {
       if (e.errno() != Errno.ENOENT.code()) {
@@ -97,7 +97,7 @@ final class Parents implements AutoCloseable {
   private static void makeIfMissing(int directory, String name, int mode)
       throws SystemCallException {
     try {
-      FilesAt.makeDirectory(directory, name, mode);
+      AtSyscalls.makeDirectory(directory, name, mode);
     } catch (SystemCallException e) {
       if (e.errno() != Errno.EEXIST.code()) { // else another worker was faster
         throw e;

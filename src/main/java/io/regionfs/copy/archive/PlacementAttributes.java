@@ -1,7 +1,7 @@
 package io.regionfs.copy.archive;
 
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.SystemCallException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -58,7 +58,7 @@ final class PlacementAttributes {
 
   /** The stripes of a file, as a directory asks for them. Null if it has none. */
   static @Nullable String stripesOf(int directory, String path) throws SystemCallException {
-    byte[] value = FilesAt.xattr(directory, path, STRIPE);
+    byte[] value = AtSyscalls.xattr(directory, path, STRIPE);
     return value == null ? null : asWish(new String(value, StandardCharsets.ISO_8859_1));
   }
 

@@ -1,6 +1,6 @@
 package io.regionfs.copy.archive;
 
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -71,7 +71,7 @@ public final class Progress {
    * @param name its bytes as ISO 8859-1; empty: the directory itself
    */
   void problem(String name, String reason) {
-    problems.add(new Problem(name.isEmpty() ? "." : NativeText.shown(name), reason));
+    problems.add(new Problem(name.isEmpty() ? "." : RawNames.shown(name), reason));
   }
 
   /**
@@ -80,7 +80,7 @@ public final class Progress {
   public void warning(String name, String reason) {
     warnings.merge(
         reason,
-        new Warning(name.isEmpty() ? "." : NativeText.shown(name), reason, 1),
+        new Warning(name.isEmpty() ? "." : RawNames.shown(name), reason, 1),
         (first, next) -> new Warning(first.file, reason, first.files + 1));
   }
 

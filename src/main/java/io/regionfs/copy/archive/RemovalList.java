@@ -4,10 +4,10 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.NewNamesPage;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.SystemCallException;
 import java.io.IOException;
 import java.util.Arrays;
@@ -17,13 +17,13 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The file in which an ordinary directory keeps the {@linkplain Caches#hiddenNames hidden names} of
- * a writable cache's directory, until it is put on top of the origin again. An extended attribute
- * would not do: ext4 limits those to 4 KiB, NFS 3 has none, and {@code cp -r} drops them.
+ * The file in which an ordinary directory keeps the {@linkplain CacheCopyRules#hiddenNames hidden
+ * names} of a writable cache's directory, until it is put on top of the origin again. An extended
+ * attribute would not do: ext4 limits those to 4 KiB, NFS 3 has none, and {@code cp -r} drops them.
  *
  * <p>The file is {@link #HEADER} and a line for each name. A slash stands for a newline in a name.
  * A file of this name without the header is a program's. Archives and generations do not have the
- * file: they have its names in {@link Caches#HIDDEN}.
+ * file: they have its names in {@link CacheCopyRules#HIDDEN}.
  */
 public final class RemovalList {
   public static final String NAME = ".regionfs-removed";
@@ -54,7 +54,7 @@ public final class RemovalList {
 
   /** The names in a directory's list. Empty if it has none. */
   static Set<String> namesIn(int parent, String name) throws SystemCallException {
-    int directory = Caches.openPath(parent, name);
+    int directory = CacheCopyRules.openPath(parent, name);
     try {
       return names(lines(directory, NAME).orElse(""));
     } catch (SystemCallException e) {
@@ -74,28 +74,30 @@ public final class RemovalList {
   /** What follows the header. Empty if the path leads to no list. */
   private static Optional<String> lines(int directory, String path) throws SystemCallException {
     FileStat stat = statIfReachable(directory, path);
-    if (stat == null || !stat.isFile() || Caches.isOfOrigin(directory, path)) {
+    if (stat == null || !stat.isFile() || CacheCopyRules.isOfOrigin(directory, path)) {
       return Optional.empty();
     }
     int file =
-        FilesAt.open(directory, path, LibC.O_RDONLY | LibC.O_NONBLOCK | FilesAt.O_NOFOLLOW, 0);
-    long buffer = Memory.allocate(READ_BYTES);
+        AtSyscalls.open(
+            directory, path, LibC.O_RDONLY | LibC.O_NONBLOCK | AtSyscalls.O_NOFOLLOW, 0);
+    long buffer = RawMemory.allocate(READ_BYTES);
     try {
       StringBuilder text = new StringBuilder();
       while (text.length() < HEADER.length() || text.substring(0, HEADER.length()).equals(HEADER)) {
-        long read = FilesAt.checked(LibC.INSTANCE.pread(file, buffer, READ_BYTES, text.length()));
+        long read =
+            AtSyscalls.checked(LibC.INSTANCE.pread(file, buffer, READ_BYTES, text.length()));
         if (read == 0) {
           return text.length() < HEADER.length()
               ? Optional.empty()
               : Optional.of(text.substring(HEADER.length()));
         }
         byte[] bytes = new byte[(int) read];
-        Memory.get(buffer, bytes, 0, bytes.length);
+        RawMemory.get(buffer, bytes, 0, bytes.length);
         text.append(new String(bytes, ISO_8859_1));
       }
       return Optional.empty();
     } finally {
-      Memory.free(buffer);
+      RawMemory.free(buffer);
       LibC.INSTANCE.close(file);
     }
   }
@@ -104,7 +106,7 @@ public final class RemovalList {
   private static @Nullable FileStat statIfReachable(int directory, String path)
       throws SystemCallException {
     try {
-      return FilesAt.statIfThere(directory, path);
+      return AtSyscalls.statIfThere(directory, path);
     } catch (SystemCallException e) {
       if (e.errno() == Errno.EACCES.code()) {
         return null;
@@ -121,12 +123,12 @@ public final class RemovalList {
    * @param reach the users whom the entries of the copy may admit at most
    */
   public static void add(
-      Set<String> names, Audience source, Audience reach, int parent, String name)
+      Set<String> names, EffectiveAccess source, EffectiveAccess reach, int parent, String name)
       throws IOException {
-    int directory = Caches.openPath(parent, name);
+    int directory = CacheCopyRules.openPath(parent, name);
     try {
       Optional<String> earlier = lines(directory, NAME);
-      if (earlier.isEmpty() && FilesAt.statIfThere(directory, NAME) != null) {
+      if (earlier.isEmpty() && AtSyscalls.statIfThere(directory, NAME) != null) {
         throw new SystemCallException(Errno.EEXIST.code(), "it is no such list: rename it");
       }
       if (names.contains(NewNamesPage.OWN_RIGHTS)) {
@@ -135,7 +137,7 @@ public final class RemovalList {
       Set<String> all = names(earlier.orElse(""));
       if (all.addAll(names)) {
         evenIfReadOnly(
-            directory, () -> replace(directory, all, source.who(Audience.READ).and(reach)));
+            directory, () -> replace(directory, all, source.who(EffectiveAccess.READ).and(reach)));
       }
     } catch (SystemCallException e) {
       throw new SystemCallException(
@@ -153,51 +155,52 @@ public final class RemovalList {
 
   /** Even the owner needs the permission to write, which a copied directory may lack. */
   private static void evenIfReadOnly(int directory, Change change) throws IOException {
-    FileStat stat = FilesAt.stat(directory, ".");
+    FileStat stat = AtSyscalls.stat(directory, ".");
     boolean isReadOnly = stat.uid() == LibC.INSTANCE.getuid() && (stat.mode() & OWNER_WRITES) == 0;
     if (isReadOnly) {
-      FilesAt.setMode(directory, ".", stat.mode() | OWNER_WRITES);
+      AtSyscalls.setMode(directory, ".", stat.mode() | OWNER_WRITES);
     }
     try {
       change.run();
     } finally {
       if (isReadOnly) {
-        FilesAt.setMode(directory, ".", stat.mode());
+        AtSyscalls.setMode(directory, ".", stat.mode());
       }
     }
   }
 
-  private static void replace(int directory, Set<String> names, Audience readers)
+  private static void replace(int directory, Set<String> names, EffectiveAccess readers)
       throws IOException {
     StringBuilder text = new StringBuilder(HEADER);
     names.forEach(name -> text.append(name.replace('\n', '/')).append('\n'));
     byte[] bytes = text.toString().getBytes(ISO_8859_1);
-    String temporary = FileNames.temporary();
-    long buffer = Memory.allocate(bytes.length);
+    String temporary = ArchivePaths.temporary();
+    long buffer = RawMemory.allocate(bytes.length);
     try {
-      Memory.put(buffer, bytes, 0, bytes.length);
+      RawMemory.put(buffer, bytes, 0, bytes.length);
       try (NewFile file = new NewFile(directory, temporary, true)) {
         file.write(buffer, bytes.length, 0);
       }
       admit(readers, directory, temporary);
-      FilesAt.rename(directory, temporary, directory, NAME, true);
+      AtSyscalls.rename(directory, temporary, directory, NAME, true);
     } finally {
-      Memory.free(buffer);
-      if (FilesAt.statIfThere(directory, temporary) != null) {
-        FilesAt.remove(directory, temporary, false);
+      RawMemory.free(buffer);
+      if (AtSyscalls.statIfThere(directory, temporary) != null) {
+        AtSyscalls.remove(directory, temporary, false);
       }
     }
   }
 
   /** Only the writer can read the list if the filesystem refuses owners or modes. */
-  private static void admit(Audience readers, int directory, String file) {
+  private static void admit(EffectiveAccess readers, int directory, String file) {
     try {
-      FileStat owner = FilesAt.stat(directory, ".");
+      FileStat owner = AtSyscalls.stat(directory, ".");
       if (LibC.INSTANCE.getuid() == 0) {
-        FilesAt.setOwner(directory, file, owner.uid(), owner.gid());
+        AtSyscalls.setOwner(directory, file, owner.uid(), owner.gid());
       }
       var _ = readers.keepGroup(directory, file);
-      FilesAt.setMode(directory, file, MODE & readers.limit(Audience.ofCopy(directory, file)));
+      AtSyscalls.setMode(
+          directory, file, MODE & readers.limit(EffectiveAccess.ofCopy(directory, file)));
     } catch (SystemCallException e) {
       return; // another user's copy of the directory then fails, and names the file
     }
@@ -205,10 +208,10 @@ public final class RemovalList {
 
   /** Removes a directory's list, if it has one. */
   public static void removeFrom(int parent, String name) throws IOException {
-    int directory = Caches.openPath(parent, name);
+    int directory = CacheCopyRules.openPath(parent, name);
     try {
       if (lines(directory, NAME).isPresent()) {
-        evenIfReadOnly(directory, () -> FilesAt.remove(directory, NAME, false));
+        evenIfReadOnly(directory, () -> AtSyscalls.remove(directory, NAME, false));
       }
     } finally {
       LibC.INSTANCE.close(directory);

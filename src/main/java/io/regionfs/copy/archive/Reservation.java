@@ -1,7 +1,7 @@
 package io.regionfs.copy.archive;
 
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.SystemCallException;
 import java.io.IOException;
@@ -14,7 +14,7 @@ import java.nio.charset.StandardCharsets;
 public record Reservation(ArchivedFile file, long inode) {
   /** The same in each load, so that the next one replaces what a killed one has left. */
   static String nameFor(ArchivedFile file) {
-    return FileNames.temporary(Checksum.of(StandardCharsets.ISO_8859_1.encode(file.name())));
+    return ArchivePaths.temporary(Checksum.of(StandardCharsets.ISO_8859_1.encode(file.name())));
   }
 
   /** From the loaded directory. */
@@ -28,13 +28,13 @@ public record Reservation(ArchivedFile file, long inode) {
   public void fill(int root, ArchivedFile.Contents contents, Progress progress) throws IOException {
     try (DeepPath at = DeepPath.of(root, path())) {
       int descriptor =
-          FilesAt.open(
+          AtSyscalls.open(
               at.directory(),
               at.path(),
-              FilesAt.O_WRONLY | FilesAt.O_NOFOLLOW | LibC.O_NONBLOCK,
+              AtSyscalls.O_WRONLY | AtSyscalls.O_NOFOLLOW | LibC.O_NONBLOCK,
               0);
       try (NewFile out = new NewFile(at.directory(), at.path(), descriptor)) {
-        if (FilesAt.stat(descriptor, "").inode() != inode) {
+        if (AtSyscalls.stat(descriptor, "").inode() != inode) {
           throw new FileChangedException(path(), "was replaced by another load");
         }
         out.fill(contents, progress);
@@ -44,7 +44,7 @@ public record Reservation(ArchivedFile file, long inode) {
 
   boolean exists(int root) throws SystemCallException {
     try (DeepPath at = DeepPath.of(root, path())) {
-      FileStat stat = FilesAt.statIfThere(at.directory(), at.path());
+      FileStat stat = AtSyscalls.statIfThere(at.directory(), at.path());
       return stat != null && stat.inode() == inode;
     }
   }
@@ -52,7 +52,7 @@ public record Reservation(ArchivedFile file, long inode) {
   void remove(int root, Progress progress) {
     try (DeepPath at = DeepPath.of(root, path())) {
       if (exists(root)) {
-        FilesAt.remove(at.directory(), at.path(), false);
+        AtSyscalls.remove(at.directory(), at.path(), false);
       }
     } catch (SystemCallException e) {
       progress.problem(file.name(), "a part is left as " + nameFor(file) + ": " + e.getMessage());

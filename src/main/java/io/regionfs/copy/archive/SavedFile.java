@@ -2,12 +2,12 @@ package io.regionfs.copy.archive;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.FilesystemStat;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
 import io.regionfs.base.posix.PosixAcl;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.SystemCallException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -28,7 +28,7 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
   static final String CHANGED = "it was changed while it was saved";
 
   private static final int PERMISSIONS = 07777;
-  private static final int FLAGS = LibC.O_RDONLY | LibC.O_NONBLOCK | FilesAt.O_NOFOLLOW;
+  private static final int FLAGS = LibC.O_RDONLY | LibC.O_NONBLOCK | AtSyscalls.O_NOFOLLOW;
 
   /** Smaller files are not worth the question whether they can be read directly. */
   private static final long DIRECT_BYTES = 256 << 10;
@@ -60,16 +60,16 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
 
   private static SavedFile open(DeepPath at, String name, boolean opens, boolean portable)
       throws SystemCallException {
-    FileStat stat = FilesAt.stat(at.directory(), at.path());
+    FileStat stat = AtSyscalls.stat(at.directory(), at.path());
     if (!stat.isFile() || !opens) {
       return new SavedFile(describe(at, name, stat, List.of(), portable), stat, -1);
     }
 
     int descriptor = openToRead(at, stat);
     try {
-      FileStat opened = FilesAt.stat(descriptor, "");
-      List<Segment> segments = segments(descriptor, opened);
-      return new SavedFile(describe(at, name, opened, segments, portable), opened, descriptor);
+      FileStat opened = AtSyscalls.stat(descriptor, "");
+      List<DataExtent> extents = segments(descriptor, opened);
+      return new SavedFile(describe(at, name, opened, extents, portable), opened, descriptor);
     } catch (SystemCallException | RuntimeException e) {
       LibC.INSTANCE.close(descriptor);
       throw e;
@@ -85,7 +85,7 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
         stat.size() >= DIRECT_BYTES
             && MountAttributes.hasVersion(at)
             && FilesystemStat.of(at.directory()).isFuse();
-    return FilesAt.open(at.directory(), at.path(), FLAGS | (isDirect ? LibC.O_DIRECT : 0), 0);
+    return AtSyscalls.open(at.directory(), at.path(), FLAGS | (isDirect ? LibC.O_DIRECT : 0), 0);
   }
 
   /** With a descriptor of whatever has the name now. */
@@ -106,7 +106,7 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
   }
 
   private static ArchivedFile describe(
-      DeepPath at, String name, FileStat stat, List<Segment> segments, boolean portable)
+      DeepPath at, String name, FileStat stat, List<DataExtent> extents, boolean portable)
       throws SystemCallException {
     return new ArchivedFile(
         name,
@@ -116,10 +116,10 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
         stat.gid(),
         stat.major(),
         stat.minor(),
-        stat.type() == FileStat.SYMLINK ? FilesAt.readLink(at.directory(), at.path()) : "",
+        stat.type() == FileStat.SYMLINK ? AtSyscalls.readLink(at.directory(), at.path()) : "",
         null,
         stat.isFile() ? stat.size() : 0,
-        segments,
+        extents,
         portable ? null : stat.accessed(),
         stat.modified(),
         portable
@@ -139,9 +139,9 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
   private static Map<String, byte[]> listedXattrs(int root, String name, boolean portable)
       throws SystemCallException {
     Map<String, byte[]> xattrs = new TreeMap<>();
-    for (String attribute : FilesAt.xattrNames(root, name)) {
+    for (String attribute : AtSyscalls.xattrNames(root, name)) {
       byte[] value =
-          portable && !isPortable(attribute) ? null : FilesAt.xattr(root, name, attribute);
+          portable && !isPortable(attribute) ? null : AtSyscalls.xattr(root, name, attribute);
       if (value != null) {
         switch (attribute) {
           case PosixAcl.ACCESS -> xattrs.put(ArchivedXattrs.ACCESS_ACL, acl(value));
@@ -159,13 +159,13 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
     List<String> unlisted = new ArrayList<>(PlacementAttributes.of(stat));
     unlisted.addAll(EvictionAttributes.of(stat));
     for (String attribute : unlisted) {
-      byte[] value = FilesAt.xattr(root, name, attribute);
+      byte[] value = AtSyscalls.xattr(root, name, attribute);
       if (value != null) {
         xattrs.put(attribute, value);
       }
     }
     if (stat.isDirectory()) {
-      Caches.addHiddenNames(root, name, xattrs);
+      CacheCopyRules.addHiddenNames(root, name, xattrs);
     }
     return xattrs;
   }
@@ -175,11 +175,11 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
   }
 
   /** Where the file has bytes. Asks only if it takes less memory than it has bytes. */
-  private static List<Segment> segments(int descriptor, FileStat stat) {
-    List<Segment> found = new ArrayList<>();
+  private static List<DataExtent> segments(int descriptor, FileStat stat) {
+    List<DataExtent> found = new ArrayList<>();
     long size = stat.size();
     if (stat.allocatedBytes() >= size) {
-      return size == 0 ? found : List.of(new Segment(0, size));
+      return size == 0 ? found : List.of(new DataExtent(0, size));
     }
     long at = 0;
     while (at < size) {
@@ -187,11 +187,11 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
       if (start < 0 || start >= size) {
         return LibC.errno() == Errno.ENXIO.code() || start >= size
             ? found
-            : List.of(new Segment(0, size)); // the filesystem does not tell
+            : List.of(new DataExtent(0, size)); // the filesystem does not tell
       }
       long end = LibC.INSTANCE.lseek(descriptor, start, LibC.SEEK_HOLE);
       end = end < 0 ? size : Math.min(end, size);
-      found.add(new Segment(start, end - start));
+      found.add(new DataExtent(start, end - start));
       at = end;
     }
     return found;
@@ -203,13 +203,13 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
    * @return fewer if the file has become shorter
    */
   public byte[] read(long offset, int length) throws SystemCallException {
-    long buffer = Memory.allocate(Math.max(1, length));
+    long buffer = RawMemory.allocate(Math.max(1, length));
     try {
       byte[] bytes = new byte[read(buffer, length, offset)];
-      Memory.get(buffer, bytes, 0, bytes.length);
+      RawMemory.get(buffer, bytes, 0, bytes.length);
       return bytes;
     } finally {
-      Memory.free(buffer);
+      RawMemory.free(buffer);
     }
   }
 
@@ -218,7 +218,7 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
   public ByteBuffer read(ByteBuffer into, long offset) throws SystemCallException {
     if (into.isDirect()) {
       int at = into.position();
-      into.position(at + read(Memory.addressOf(into) + at, into.remaining(), offset));
+      into.position(at + read(RawMemory.addressOf(into) + at, into.remaining(), offset));
     } else {
       into.put(read(offset, into.remaining()));
     }
@@ -230,7 +230,7 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
     while (done < length) {
       long read = LibC.INSTANCE.pread(descriptor, address + done, length - done, offset + done);
       if (read < 0) {
-        throw FilesAt.failure();
+        throw AtSyscalls.failure();
       }
       if (read == 0) {
         break;
@@ -243,7 +243,7 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
   /** How the file has changed since it was opened; null: it has not. */
   public @Nullable String change() {
     try {
-      FileStat now = FilesAt.stat(descriptor, "");
+      FileStat now = AtSyscalls.stat(descriptor, "");
       boolean same = now.size() == stat.size() && now.modified().equals(stat.modified());
       return same ? null : CHANGED;
     } catch (SystemCallException e) {

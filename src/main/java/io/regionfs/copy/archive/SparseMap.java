@@ -21,14 +21,14 @@ final class SparseMap {
   private SparseMap() {}
 
   /** The count of parts, then offset and length of each, one number in a line, in whole blocks. */
-  static byte[] encode(List<Segment> segments, long size) {
-    List<Segment> parts = new ArrayList<>(segments);
-    Segment last = parts.isEmpty() ? new Segment(0, 0) : parts.getLast();
+  static byte[] encode(List<DataExtent> extents, long size) {
+    List<DataExtent> parts = new ArrayList<>(extents);
+    DataExtent last = parts.isEmpty() ? new DataExtent(0, 0) : parts.getLast();
     if (last.offset() + last.length() < size || parts.isEmpty()) {
-      parts.add(new Segment(size, 0)); // says how long the file is
+      parts.add(new DataExtent(size, 0)); // says how long the file is
     }
     StringBuilder text = new StringBuilder().append(parts.size()).append('\n');
-    for (Segment part : parts) {
+    for (DataExtent part : parts) {
       text.append(part.offset()).append('\n').append(part.length()).append('\n');
     }
     ByteArrayOutputStream map = new ByteArrayOutputStream();
@@ -43,27 +43,27 @@ final class SparseMap {
    * @param numbers offset and length of each part
    * @throws IllegalArgumentException if they overlap or go beyond the size
    */
-  static List<Segment> of(List<Long> numbers, long size) {
+  static List<DataExtent> of(List<Long> numbers, long size) {
     if (size < 0 || numbers.size() % 2 != 0) {
       throw new IllegalArgumentException("the map of a file with holes is incomplete");
     }
-    List<Segment> segments = new ArrayList<>();
+    List<DataExtent> extents = new ArrayList<>();
     long end = 0;
     for (int i = 0; i + 1 < numbers.size(); i += 2) {
-      Segment next = new Segment(numbers.get(i), numbers.get(i + 1));
+      DataExtent next = new DataExtent(numbers.get(i), numbers.get(i + 1));
       if (next.offset() < end || next.length() < 0 || next.length() > size - next.offset()) {
         throw new IllegalArgumentException("the parts of a file with holes overlap");
       }
       end = next.offset() + next.length();
       if (next.length() > 0) {
-        segments.add(next);
+        extents.add(next);
       }
     }
-    return segments;
+    return extents;
   }
 
   /** The parts as versions 0.0 and 0.1 have them. */
-  static List<Segment> parse(String text, long size) {
+  static List<DataExtent> parse(String text, long size) {
     List<Long> numbers = new ArrayList<>();
     for (String number : text.split(",", -1)) {
       numbers.add(Long.valueOf(number));

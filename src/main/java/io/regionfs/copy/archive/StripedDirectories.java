@@ -12,7 +12,9 @@ public final class StripedDirectories {
     if (file.isDirectory() && file.xattrs().containsKey(PlacementAttributes.STRIPE)) {
       names.add(file.name());
     }
-    return file.isFile() && file.stripes() == null && names.contains(FileNames.parent(file.name()))
+    return file.isFile()
+            && file.stripes() == null
+            && names.contains(ArchivePaths.parent(file.name()))
         ? file.withStripes(PlacementAttributes.NO_STRIPES)
         : file;
   }

@@ -120,7 +120,7 @@ final class TarReader implements Members {
   public ArchivedFile.Contents contentsOf(ArchivedFile current) {
     return out -> {
       long at = 0;
-      for (Segment segment : current.segments()) {
+      for (DataExtent segment : current.segments()) {
         long end = segment.offset() + segment.length();
         for (at = segment.offset(); at < end; ) {
           ByteBuffer bytes = data(end - at);
@@ -284,24 +284,24 @@ final class TarReader implements Members {
           name, "its name is that of a directory: its " + left + " bytes are not loaded");
     }
     padding = TarHeader.padding(left);
-    List<Segment> segments = new ArrayList<>();
+    List<DataExtent> extents = new ArrayList<>();
     long size = left;
     if (header.type() == 'S') {
       size = header.number(OLD_SIZE, NUMBER);
-      segments.addAll(oldParts(header, size));
+      extents.addAll(oldParts(header, size));
     } else if (first(pax.length(SparseMap.MAJOR), null, 0L) != 0) {
       if (!"1".equals(pax.text(SparseMap.MAJOR))) {
         throw damaged("a file has holes in a format that is not supported");
       }
       size = first(pax.length(SparseMap.SIZE), null, size);
-      segments.addAll(mapBeforeData(size));
+      extents.addAll(mapBeforeData(size));
     } else if (pax.text(SparseMap.PARTS) != null) {
       size = first(pax.length(SparseMap.OLD_SIZE), pax.length(SparseMap.SIZE), size);
-      segments.addAll(SparseMap.parse(first(pax.text(SparseMap.PARTS), null, ""), size));
+      extents.addAll(SparseMap.parse(first(pax.text(SparseMap.PARTS), null, ""), size));
     } else if (left > 0) {
-      segments.add(new Segment(0, left));
+      extents.add(new DataExtent(0, left));
     }
-    if (Segment.lengthOf(segments) != left) {
+    if (DataExtent.lengthOf(extents) != left) {
       throw damaged("the parts of a file with holes are not those that it has");
     }
     String link = first(pax.text("linkpath"), null, header.link());
@@ -318,7 +318,7 @@ final class TarReader implements Members {
         other ? "" : link,
         other ? link : null,
         size,
-        segments,
+        extents,
         values.accessed(),
         values.modified(),
         ArchivedXattrs.read(pax),
@@ -344,7 +344,7 @@ final class TarReader implements Members {
   }
 
   /** The old format has parts in the header, and more in the blocks after it. */
-  private List<Segment> oldParts(TarHeader header, long size) throws IOException {
+  private List<DataExtent> oldParts(TarHeader header, long size) throws IOException {
     List<Long> numbers = new ArrayList<>();
     addParts(header, OLD_PARTS, OLD_PARTS_COUNT, numbers);
     boolean more = header.bytes[OLD_MORE] != 0;
@@ -364,7 +364,7 @@ final class TarReader implements Members {
   }
 
   /** Version 1.0 has a line for each number, in whole blocks before the bytes. */
-  private List<Segment> mapBeforeData(long size) throws IOException {
+  private List<DataExtent> mapBeforeData(long size) throws IOException {
     List<Long> numbers = new ArrayList<>();
     long wanted = 1; // the first number is the count of parts
     StringBuilder digits = new StringBuilder();

@@ -59,7 +59,7 @@ final class TarWriter {
     String name = file.name().isEmpty() ? "." : file.name();
     name = file.isDirectory() ? name + "/" : name;
     byte[] map = new byte[0];
-    left = Segment.lengthOf(file.segments());
+    left = DataExtent.lengthOf(file.segments());
     if (file.isFile() && left != file.size()) {
       map = SparseMap.encode(file.segments(), file.size());
       pax.put(SparseMap.MAJOR, "1");

@@ -2,10 +2,10 @@ package io.regionfs.copy.archive;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.Name;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -56,7 +56,7 @@ public final class TreeLoader implements AutoCloseable {
   private final Set<String> foreign = new HashSet<>();
 
   /** Of the last file that needed one; the next one often needs the same. */
-  private @Nullable StagingDirectory staging;
+  private @Nullable PlacementTempDirectory tempDirectory;
 
   /** By the names of their members. */
   private final Map<String, Reservation> reserved = new HashMap<>();
@@ -74,7 +74,7 @@ public final class TreeLoader implements AutoCloseable {
    * @param overwrite whether to replace files that are there
    */
   public TreeLoader(String directory, boolean overwrite, Progress progress) throws IOException {
-    this.root = FilesAt.openDirectory(directory);
+    this.root = AtSyscalls.openDirectory(directory);
     this.parents = new Parents(root);
     this.sink = new DirectorySink(root, parents, true, progress);
     this.changeTimes = new ChangeTimes(ChangeTimes.of(sink));
@@ -97,9 +97,9 @@ public final class TreeLoader implements AutoCloseable {
   }
 
   private static boolean isEmpty(int parent, String name) throws SystemCallException {
-    int descriptor = FilesAt.open(parent, name, LibC.O_RDONLY | LibC.O_DIRECTORY, 0);
+    int descriptor = AtSyscalls.open(parent, name, LibC.O_RDONLY | LibC.O_DIRECTORY, 0);
     try {
-      return FilesAt.list(descriptor).isEmpty();
+      return AtSyscalls.list(descriptor).isEmpty();
     } finally {
       LibC.INSTANCE.close(descriptor);
     }
@@ -124,11 +124,11 @@ public final class TreeLoader implements AutoCloseable {
 
   public boolean isPresent(String path) {
     try {
-      List<String> names = FileNames.of(path);
+      List<String> names = ArchivePaths.of(path);
       Integer parent = parentIfThere(names);
       return parent != null
-          && FilesAt.statIfThere(parent, last(names)) != null
-          && !Caches.isOfOrigin(parent, last(names));
+          && AtSyscalls.statIfThere(parent, last(names)) != null
+          && !CacheCopyRules.isOfOrigin(parent, last(names));
     } catch (IOException | IllegalArgumentException e) {
       return false; // it will not be loaded
     }
@@ -202,17 +202,17 @@ public final class TreeLoader implements AutoCloseable {
   /** Empty if that fails. The file is then loaded in its turn, which reports the reason. */
   public Optional<Reservation> reserve(ArchivedFile file) {
     try {
-      List<String> names = FileNames.of(file.name());
+      List<String> names = ArchivePaths.of(file.name());
       int parent = parent(names);
       int directory = directoryFor(file, parent, names);
       String name = Reservation.nameFor(file);
-      if (FilesAt.statIfThere(parent, name) != null) {
-        FilesAt.remove(parent, name, false);
+      if (AtSyscalls.statIfThere(parent, name) != null) {
+        AtSyscalls.remove(parent, name, false);
       }
       new NewFile(directory, name, true).close();
-      Reservation reservation = new Reservation(file, FilesAt.stat(directory, name).inode());
+      Reservation reservation = new Reservation(file, AtSyscalls.stat(directory, name).inode());
       if (directory != parent) {
-        FilesAt.rename(directory, name, parent, name, true);
+        AtSyscalls.rename(directory, name, parent, name, true);
       }
       reserved.put(file.name(), reservation);
       return Optional.of(reservation);
@@ -231,7 +231,7 @@ public final class TreeLoader implements AutoCloseable {
   }
 
   private void load(ArchivedFile file, ArchivedFile.Contents contents) throws IOException {
-    List<String> names = FileNames.of(file.name());
+    List<String> names = ArchivePaths.of(file.name());
     int parent = parent(names);
     String path = String.join("/", names);
     existing.prepareFor(path, file, parent);
@@ -243,7 +243,7 @@ public final class TreeLoader implements AutoCloseable {
       origins.keepHiddenNames(file, path, existing.reachOf(path + "/."), parent, last(names));
       return;
     }
-    FileStat old = FilesAt.statIfThere(parent, last(names));
+    FileStat old = AtSyscalls.statIfThere(parent, last(names));
     if (old != null && old.isDirectory()) {
       removeOwnDirectory(path, parent, last(names));
       old = null;
@@ -270,7 +270,7 @@ public final class TreeLoader implements AutoCloseable {
     if (!made.contains(path)) {
       throw new IllegalArgumentException("a directory of this name is there");
     }
-    FilesAt.remove(parent, name, true);
+    AtSyscalls.remove(parent, name, true);
     made.remove(path);
     directories.remove(path);
   }
@@ -286,17 +286,17 @@ public final class TreeLoader implements AutoCloseable {
       directory = directoryFor(file, parent, names);
       // A writable cache may refuse to create LMDB's lock file, but lets it be renamed into place.
       boolean renames = replace || Name.dataFileOfLmdbLock(last(names)) != null;
-      name = renames ? FileNames.temporary() : last(names);
+      name = renames ? ArchivePaths.temporary() : last(names);
       sink.make(file, contents, directory, name);
     }
-    Audience reach = existing.reachOf(String.join("/", names));
+    EffectiveAccess reach = existing.reachOf(String.join("/", names));
     report(file, attributes.apply(file, reach, directory, name));
     if (file.isFile() && LoadedPlacement.lacksStripes(file, directory, name)) {
       progress.warning(file.name(), OTHER_STRIPES);
     }
     if (!name.equals(last(names)) || directory != parent) {
       try {
-        FilesAt.rename(directory, name, parent, last(names), replace);
+        AtSyscalls.rename(directory, name, parent, last(names), replace);
       } catch (SystemCallException e) {
         sink.discard(file.name(), directory, name);
         throw e;
@@ -315,18 +315,18 @@ public final class TreeLoader implements AutoCloseable {
       return parent;
     }
     List<String> parentNames = names.subList(0, names.size() - 1);
-    if (staging == null || !staging.serves(parentNames, own)) {
+    if (tempDirectory == null || !tempDirectory.serves(parentNames, own)) {
       removeStaging();
-      staging = StagingDirectory.in(parent, FileNames.temporary(), parentNames, own);
+      tempDirectory = PlacementTempDirectory.in(parent, ArchivePaths.temporary(), parentNames, own);
     }
-    report(file, staging.failures());
-    return staging.descriptor();
+    report(file, tempDirectory.failures());
+    return tempDirectory.descriptor();
   }
 
   private void removeStaging() {
-    if (staging != null) {
-      staging.remove(progress);
-      staging = null;
+    if (tempDirectory != null) {
+      tempDirectory.remove(progress);
+      tempDirectory = null;
     }
   }
 
@@ -360,7 +360,7 @@ public final class TreeLoader implements AutoCloseable {
       throws SystemCallException {
     String name = last(names);
     String path = String.join("/", names);
-    FileStat old = FilesAt.statIfThere(parent, name);
+    FileStat old = AtSyscalls.statIfThere(parent, name);
     if (old != null && old.isDirectory() && origins.takeIfOfOrigin(file, path, parent, name)) {
       directories.put(path, file);
       progress.file(!path.isEmpty());
@@ -370,18 +370,18 @@ public final class TreeLoader implements AutoCloseable {
       if (!mayReplace(path)) {
         throw new IllegalArgumentException("a file of this name is there");
       }
-      FilesAt.remove(parent, name, false);
+      AtSyscalls.remove(parent, name, false);
       old = null;
     }
     if (old == null) {
-      FilesAt.makeDirectory(parent, name, MINE);
+      AtSyscalls.makeDirectory(parent, name, MINE);
       made.add(path);
     } else {
       if (isOnDisk && !made.contains(path)) {
         existing.add(path, file, parent, name);
       }
       if (old.uid() == LibC.INSTANCE.getuid() && (old.mode() & MINE) != MINE) {
-        FilesAt.setMode(parent, name, old.mode() | MINE); // until the load ends
+        AtSyscalls.setMode(parent, name, old.mode() | MINE); // until the load ends
       }
       if (LibC.INSTANCE.getuid() != 0 && old.uid() != LibC.INSTANCE.getuid()) {
         foreign.add(file.name());
@@ -408,23 +408,23 @@ public final class TreeLoader implements AutoCloseable {
    */
   private void link(ArchivedFile file, String target, @Nullable FileStat old)
       throws SystemCallException {
-    List<String> earlier = FileNames.of(target);
+    List<String> earlier = ArchivePaths.of(target);
     Integer directory = parentIfThere(earlier);
-    FileStat there = directory == null ? null : FilesAt.statIfThere(directory, last(earlier));
+    FileStat there = directory == null ? null : AtSyscalls.statIfThere(directory, last(earlier));
     if (directory == null || there == null || there.isDirectory()) {
       throw new IllegalArgumentException(
-          "it is another name of " + NativeText.shown(target) + ", which is not there");
+          "it is another name of " + RawNames.shown(target) + ", which is not there");
     }
     if (old != null && old.inode() == there.inode() && old.filesystem() == there.filesystem()) {
       return;
     }
-    List<String> names = FileNames.of(file.name());
+    List<String> names = ArchivePaths.of(file.name());
     int parent = parent(names);
-    String name = old == null ? last(names) : FileNames.temporary();
+    String name = old == null ? last(names) : ArchivePaths.temporary();
     sink.link(target, parent, name);
     if (old != null) {
       try {
-        FilesAt.rename(parent, name, parent, last(names), true);
+        AtSyscalls.rename(parent, name, parent, last(names), true);
       } catch (SystemCallException e) {
         sink.discard(file.name(), parent, name);
         throw e;
@@ -436,7 +436,7 @@ public final class TreeLoader implements AutoCloseable {
     while (!directories.isEmpty()) {
       ArchivedFile directory = directories.pollLastEntry().getValue();
       try {
-        List<String> names = FileNames.of(directory.name());
+        List<String> names = ArchivePaths.of(directory.name());
         Integer parent = parentIfThere(names);
         if (parent != null && origins.has(String.join("/", names))) {
           finishInCache(directory, parent, names);
@@ -465,7 +465,8 @@ public final class TreeLoader implements AutoCloseable {
       throws IOException {
     ArchivedFile directory = origins.merged(member, String.join("/", names));
     if (origins.applyList(directory, parent, last(names))) {
-      report(directory, attributes.apply(directory, Audience.EVERYBODY, parent, last(names)));
+      report(
+          directory, attributes.apply(directory, EffectiveAccess.EVERYBODY, parent, last(names)));
     } else {
       Attributes.applyExceptRights(directory, parent, last(names))
           .forEach(failure -> progress.warning(directory.name(), failure.text()));

@@ -1,7 +1,7 @@
 package io.regionfs.copy.archive;
 
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.base.threads.DaemonThreads;
@@ -84,7 +84,7 @@ public final class TreeSaver implements AutoCloseable {
    * @param directory its path
    */
   public TreeSaver(String directory, Progress progress) throws IOException {
-    this.root = FilesAt.openDirectory(directory);
+    this.root = AtSyscalls.openDirectory(directory);
     this.progress = progress;
     this.scope = NameFinder.Scope.ofTop(root);
     try {
@@ -110,7 +110,7 @@ public final class TreeSaver implements AutoCloseable {
   public void save(FileChannel out, @Nullable String path) throws IOException {
     TarWriter writer = new TarWriter(out, path != null);
     if (path != null) {
-      linked.put(FileIdentity.of(FilesAt.stat(path)), "");
+      linked.put(FileIdentity.of(AtSyscalls.stat(path)), "");
     }
     finder.start();
     try {
@@ -187,14 +187,13 @@ public final class TreeSaver implements AutoCloseable {
   }
 
   private static byte[] first(SavedFile file) throws SystemCallException {
-    List<Segment> segments = file.described().segments();
-    if (segments.isEmpty() && file.descriptor() >= 0) {
+    List<DataExtent> extents = file.described().segments();
+    if (extents.isEmpty() && file.descriptor() >= 0) {
       var _ = file.read(0, 1); // a file that was lost while it was written looks empty
     }
-    return segments.isEmpty()
+    return extents.isEmpty()
         ? new byte[0]
-        : file.read(
-            segments.get(0).offset(), (int) Math.min(segments.get(0).length(), FIRST_BYTES));
+        : file.read(extents.get(0).offset(), (int) Math.min(extents.get(0).length(), FIRST_BYTES));
   }
 
   // ---- writing
@@ -234,7 +233,7 @@ public final class TreeSaver implements AutoCloseable {
     SavedFile file = read.file;
     String name = file.described().name();
     long start = writer.position();
-    writer.begin(striped.mark(Audiences.closedIfTop(root, fitting(file.described()))));
+    writer.begin(striped.mark(EffectiveAccessTree.closedIfTop(root, fitting(file.described()))));
     CRC32C written = new CRC32C();
     String failure = writeBytes(file, read.first, writer, written);
     if (failure != null && writer.cutAt(start)) {
@@ -254,14 +253,14 @@ public final class TreeSaver implements AutoCloseable {
 
   /** A load would refuse the whole archive for a header that is too long. */
   private ArchivedFile fitting(ArchivedFile file) {
-    byte[] hidden = file.xattrs().get(Caches.HIDDEN);
+    byte[] hidden = file.xattrs().get(CacheCopyRules.HIDDEN);
     if (hidden == null || hidden.length <= MOST_HIDDEN_BYTES) {
       return file;
     }
     progress.problem(
         file.name(),
         "too many of the origin's names were removed from it, so a load shows them again: use 'regionfs persist'");
-    return file.withoutXattr(Caches.HIDDEN);
+    return file.withoutXattr(CacheCopyRules.HIDDEN);
   }
 
   /** Why the archive may not have the file as it was at one moment; null: it has. */
@@ -282,7 +281,7 @@ public final class TreeSaver implements AutoCloseable {
 
   private static long checksum(SavedFile file) throws SystemCallException {
     CRC32C sum = new CRC32C();
-    for (Segment part : parts(file.described().segments(), 0)) {
+    for (DataExtent part : parts(file.described().segments(), 0)) {
       sum.update(file.read(part.offset(), (int) part.length()));
     }
     return sum.getValue();
@@ -292,15 +291,15 @@ public final class TreeSaver implements AutoCloseable {
   private @Nullable String writeBytes(
       SavedFile file, ByteBuffer first, TarWriter writer, CRC32C written)
       throws IOException, InterruptedException {
-    Deque<Segment> parts = parts(file.described().segments(), first.remaining());
+    Deque<DataExtent> parts = parts(file.described().segments(), first.remaining());
     progress.bytes(first.remaining());
     written.update(first.duplicate());
     writer.write(first);
     Deque<Future<byte[]>> reading = new ArrayDeque<>();
-    Deque<Segment> read = new ArrayDeque<>();
+    Deque<DataExtent> read = new ArrayDeque<>();
     while (!parts.isEmpty() || !reading.isEmpty()) {
       while (!parts.isEmpty() && reading.size() < PARTS_AHEAD) {
-        Segment part = parts.remove();
+        DataExtent part = parts.remove();
         read.add(part);
         reading.add(readers.submit(() -> file.read(part.offset(), (int) part.length())));
       }
@@ -334,13 +333,13 @@ public final class TreeSaver implements AutoCloseable {
   }
 
   /** What is left to read after the first bytes. */
-  private static Deque<Segment> parts(List<Segment> segments, long first) {
-    Deque<Segment> parts = new ArrayDeque<>();
+  private static Deque<DataExtent> parts(List<DataExtent> extents, long first) {
+    Deque<DataExtent> parts = new ArrayDeque<>();
     long skipped = first;
-    for (Segment segment : segments) {
-      long end = segment.offset() + segment.length();
-      for (long at = segment.offset() + skipped; at < end; at += PART_BYTES) {
-        parts.add(new Segment(at, Math.min(PART_BYTES, end - at)));
+    for (DataExtent extent : extents) {
+      long end = extent.offset() + extent.length();
+      for (long at = extent.offset() + skipped; at < end; at += PART_BYTES) {
+        parts.add(new DataExtent(at, Math.min(PART_BYTES, end - at)));
       }
       skipped = 0;
     }

@@ -2,8 +2,8 @@ package io.regionfs.copy.persist;
 
 import static io.regionfs.copy.persist.Lists.setOf;
 
-import io.regionfs.copy.archive.FileNames;
-import io.regionfs.copy.persist.Activity.Seen;
+import io.regionfs.copy.archive.ArchivePaths;
+import io.regionfs.copy.persist.DirectoryActivity.Seen;
 import java.time.Instant;
 import java.util.List;
 import java.util.Set;
@@ -36,11 +36,11 @@ final class Baseline {
   }
 
   boolean isNewAndNumbered(String directory) {
-    return isNew(directory) && FileNames.isNumbered(directory);
+    return isNew(directory) && ArchivePaths.isNumbered(directory);
   }
 
   boolean isInANewNumberedDirectory(Seen file) {
-    return FileNames.upwards(FileNames.parent(file.name)).anyMatch(this::isNewAndNumbered);
+    return ArchivePaths.upwards(ArchivePaths.parent(file.name)).anyMatch(this::isNewAndNumbered);
   }
 
   /**

@@ -19,7 +19,7 @@ import java.util.function.Consumer;
  * A target in a bucket. The server must refuse a PUT with {@code If-None-Match: *} of a taken key,
  * unless the user vouches for a single writer.
  */
-public final class BucketTarget implements Target {
+public final class BucketTarget implements PersistTarget {
   /** The limit of S3. Smaller objects have no multipart upload. */
   private static final long LEAST_PART_BYTES = 5 << 20;
 
@@ -70,7 +70,7 @@ public final class BucketTarget implements Target {
         throw e;
       }
     }
-    keys.removeIf(key -> key.isEmpty() || key.endsWith("/") || Keys.isInOwnDirectory(key));
+    keys.removeIf(key -> key.isEmpty() || key.endsWith("/") || TargetKeys.isInOwnDirectory(key));
     return keys;
   }
 
@@ -122,7 +122,7 @@ public final class BucketTarget implements Target {
     if (singleWriter || probed) {
       return;
     }
-    String probe = Keys.PLANS + Keys.newPass(0);
+    String probe = TargetKeys.PLANS + TargetKeys.newPass(0);
     probed = refusesSecondPut(probe);
     try {
       delete(probe);

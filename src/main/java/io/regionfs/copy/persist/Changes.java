@@ -4,7 +4,7 @@ import static io.regionfs.copy.persist.Lists.only;
 import static io.regionfs.copy.persist.Lists.setOf;
 import static java.util.Comparator.comparing;
 
-import io.regionfs.copy.persist.Activity.Seen;
+import io.regionfs.copy.persist.DirectoryActivity.Seen;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -12,7 +12,7 @@ import java.util.Set;
 
 /** How the directory differs from the {@link Baseline} at one look. Logs do not count. */
 final class Changes {
-  final Activity activity;
+  final DirectoryActivity activity;
   final Baseline baseline;
 
   /** The large files. Until a job has such a file, small ones count. */
@@ -29,7 +29,7 @@ final class Changes {
   /**
    * @param hadLarge whether the job has had a large file at rest
    */
-  Changes(Activity activity, Baseline baseline, boolean hadLarge) {
+  Changes(DirectoryActivity activity, Baseline baseline, boolean hadLarge) {
     this.activity = activity;
     this.baseline = baseline;
     List<Seen> withoutLogs = only(activity.files(), file -> !file.isLog);
@@ -44,7 +44,7 @@ final class Changes {
   }
 
   static boolean isLarge(Manifest.Entry entry) {
-    return entry.file().size() >= Activity.LARGE_BYTES;
+    return entry.file().size() >= DirectoryActivity.LARGE_BYTES;
   }
 
   private List<Manifest.Entry> gone() {

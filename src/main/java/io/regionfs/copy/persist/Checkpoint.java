@@ -1,14 +1,14 @@
 package io.regionfs.copy.persist;
 
-import static io.regionfs.copy.archive.FileNames.isIn;
-import static io.regionfs.copy.archive.FileNames.parent;
-import static io.regionfs.copy.archive.FileNames.partAtNumbers;
-import static io.regionfs.copy.archive.FileNames.stem;
-import static io.regionfs.copy.archive.FileNames.upwards;
+import static io.regionfs.copy.archive.ArchivePaths.isIn;
+import static io.regionfs.copy.archive.ArchivePaths.parent;
+import static io.regionfs.copy.archive.ArchivePaths.partAtNumbers;
+import static io.regionfs.copy.archive.ArchivePaths.stem;
+import static io.regionfs.copy.archive.ArchivePaths.upwards;
 import static java.util.Comparator.comparing;
 
-import io.regionfs.copy.archive.FileNames;
-import io.regionfs.copy.persist.Activity.Seen;
+import io.regionfs.copy.archive.ArchivePaths;
+import io.regionfs.copy.persist.DirectoryActivity.Seen;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
@@ -22,7 +22,7 @@ import java.util.stream.Stream;
  * numbered directory, was written in the same burst, or is overwritten in place beside it.
  */
 final class Checkpoint {
-  private final Activity activity;
+  private final DirectoryActivity activity;
   private final QuietRule quiet;
   private final Baseline baseline;
   private final List<Seen> newestFirst;
@@ -51,7 +51,7 @@ final class Checkpoint {
     Instant start = last.changed;
     for (Seen file : newestFirst) {
       if (!quiet.isPause(file.changed, start)) {
-        start = Activity.earlier(start, file.began);
+        start = DirectoryActivity.earlier(start, file.began);
       }
     }
     return start;
@@ -60,7 +60,7 @@ final class Checkpoint {
   /** The highest new one above the last file, or else the nearest. */
   private Optional<String> findNumberedDirectory() {
     return upwards(parent(last.name))
-        .filter(FileNames::isNumbered)
+        .filter(ArchivePaths::isNumbered)
         .reduce((lower, upper) -> baseline.isNew(upper) ? upper : lower);
   }
 

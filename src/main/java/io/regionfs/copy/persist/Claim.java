@@ -21,19 +21,19 @@ import java.util.regex.Pattern;
  */
 public final class Claim implements AutoCloseable {
   public static final Duration PATIENCE = Duration.ofSeconds(12);
-  private static final String PREFIX = Keys.PLANS + "writer-";
+  private static final String PREFIX = TargetKeys.PLANS + "writer-";
   private static final String OBJECTION = ".refused";
   private static final Pattern KEY = Pattern.compile(PREFIX + "\\d+-\\p{XDigit}{16}");
 
-  private final Target target;
+  private final PersistTarget target;
   private final Path directory;
   private final Duration patience;
-  private final String own = PREFIX + System.currentTimeMillis() + "-" + Keys.random();
+  private final String own = PREFIX + System.currentTimeMillis() + "-" + TargetKeys.random();
   private final ScheduledExecutorService timer = DaemonThreads.timer("persist-claim");
   private volatile boolean isAnnounced;
 
   /** Writers of the same directory share the target. It need not exist yet. */
-  public Claim(Target target, Path directory, Duration patience) {
+  public Claim(PersistTarget target, Path directory, Duration patience) {
     this.target = target;
     this.directory = directory;
     this.patience = patience;
@@ -79,7 +79,7 @@ public final class Claim implements AutoCloseable {
       target.create(own, new byte[0]);
       isAnnounced = true;
     } catch (IOException e) {
-      if (!Target.isFull(e)) {
+      if (!PersistTarget.isFull(e)) {
         throw e;
       }
     }
@@ -126,7 +126,7 @@ public final class Claim implements AutoCloseable {
   }
 
   private Set<String> keys() throws IOException {
-    return target.list(Keys.PLANS).keySet();
+    return target.list(TargetKeys.PLANS).keySet();
   }
 
   private List<String> others(Set<String> keys) {

@@ -1,8 +1,8 @@
 package io.regionfs.copy.persist;
 
 import io.regionfs.base.threads.DaemonThreads;
+import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.archive.FileChangedException;
-import io.regionfs.copy.archive.FileNames;
 import io.regionfs.copy.archive.MountAttributes;
 import io.regionfs.copy.archive.Progress;
 import io.regionfs.copy.archive.Reservation;
@@ -33,7 +33,7 @@ public final class Copier implements AutoCloseable {
   private static final Duration UNREAD = Duration.ofDays(1);
 
   private final Path directory;
-  private final Target target;
+  private final PersistTarget target;
   private final String host;
   private final Workers workers = new Workers();
   private final Map<String, Task> orders = new HashMap<>();
@@ -42,14 +42,14 @@ public final class Copier implements AutoCloseable {
   private long lastBeat = System.nanoTime();
 
   /** The caller closes the target. */
-  public Copier(Path directory, Target target) throws IOException {
+  public Copier(Path directory, PersistTarget target) throws IOException {
     this(
         directory,
         target,
         MountAttributes.here(Mailbox.hostsAt(Mailbox.make(directory, target).path())));
   }
 
-  Copier(Path directory, Target target, String host) throws IOException {
+  Copier(Path directory, PersistTarget target, String host) throws IOException {
     this.directory = directory;
     this.target = target;
     this.host = host;
@@ -103,7 +103,7 @@ public final class Copier implements AutoCloseable {
   }
 
   /** Removes what killed copiers have left. Others make the mailbox again. */
-  public static void removeMailbox(Path directory, Target target) throws IOException {
+  public static void removeMailbox(Path directory, PersistTarget target) throws IOException {
     Mailbox.find(directory, target).ifPresent(Mailbox::removeAll);
   }
 
@@ -145,7 +145,7 @@ public final class Copier implements AutoCloseable {
     private Mailbox.Answer run(Mailbox.Order order) {
       try (Lineage opened = new Lineage(directory)) {
         List<Manifest.Entry> files = order.files().stream().map(ManifestFormat::entry).toList();
-        files.forEach(entry -> FileNames.requireBelow(entry.name()));
+        files.forEach(entry -> ArchivePaths.requireBelow(entry.name()));
         if (order.plan().isEmpty()) {
           load(opened.directory(), files, order.inodes());
         } else {

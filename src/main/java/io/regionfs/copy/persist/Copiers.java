@@ -52,7 +52,7 @@ final class Copiers implements AutoCloseable {
   /**
    * @param progress gets warnings, and the bytes of each order until that has ended
    */
-  static Copiers of(Path directory, Target target, Progress progress) {
+  static Copiers of(Path directory, PersistTarget target, Progress progress) {
     try {
       Optional<Mailbox> mailbox = Mailbox.find(directory, target);
       List<MountAttributes.Host> hosts = Mailbox.hostsAt(directory);
@@ -163,7 +163,7 @@ final class Copiers implements AutoCloseable {
     Pending(Mailbox box, String host) {
       this.box = box;
       this.host = host;
-      this.name = Mailbox.word(host) + "." + Keys.random();
+      this.name = Mailbox.word(host) + "." + TargetKeys.random();
     }
 
     Optional<Mailbox.Answer> poll() {

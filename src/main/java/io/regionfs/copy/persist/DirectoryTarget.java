@@ -1,13 +1,13 @@
 package io.regionfs.copy.persist;
 
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.DropBehind;
 import io.regionfs.base.posix.DurableFiles;
-import io.regionfs.base.posix.FilesAt;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.base.threads.ParallelRanges;
-import io.regionfs.copy.archive.Audience;
+import io.regionfs.copy.archive.EffectiveAccess;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -45,7 +45,7 @@ import org.jspecify.annotations.Nullable;
  * A target in a directory of any filesystem. The directories that it makes at the top are private,
  * and all below them admits whom its source admits. So one chmod shares the generations.
  */
-public final class DirectoryTarget implements Target {
+public final class DirectoryTarget implements PersistTarget {
   private static final int BUFFER_BYTES = 1 << 20;
   private static final ByteBuffer ZEROS = ByteBuffer.allocate(BUFFER_BYTES);
   private static final ThreadLocal<ByteBuffer> BUFFER =
@@ -108,7 +108,7 @@ public final class DirectoryTarget implements Target {
       revalidate(parent);
     }
     try {
-      var _ = FilesAt.stat(FilesAt.AT_FDCWD, NativeText.of(directory) + "/.", true);
+      var _ = AtSyscalls.stat(AtSyscalls.AT_FDCWD, RawNames.of(directory) + "/.", true);
     } catch (SystemCallException e) {
       return; // it is missing, or the call that follows fails with the reason
     }
@@ -124,10 +124,10 @@ public final class DirectoryTarget implements Target {
         for (Iterator<Path> all = entries.iterator(); all.hasNext() && left > 0; left--) {
           Path entry = all.next();
           String key = top.relativize(entry).toString();
-          if (Files.isRegularFile(entry) && !Keys.isInOwnDirectory(key)) {
+          if (Files.isRegularFile(entry) && !TargetKeys.isInOwnDirectory(key)) {
             keys.add(key);
           } else if (Files.isDirectory(entry, LinkOption.NOFOLLOW_LINKS)
-              && !Keys.isInOwnDirectory(key + "/")) {
+              && !TargetKeys.isInOwnDirectory(key + "/")) {
             directories.add(entry);
           }
         }
@@ -227,7 +227,7 @@ public final class DirectoryTarget implements Target {
   }
 
   @Override
-  public void setAccess(String key, Audience source) throws IOException {
+  public void setAccess(String key, EffectiveAccess source) throws IOException {
     TargetModes.apply(top.resolve(key), source);
   }
 
@@ -252,14 +252,14 @@ public final class DirectoryTarget implements Target {
 
   @Override
   public void setCurrent(Optional<String> directory) throws IOException {
-    Path link = top.resolve(Keys.CURRENT);
+    Path link = top.resolve(TargetKeys.CURRENT);
     String old = Files.isSymbolicLink(link) ? Files.readSymbolicLink(link).toString() : "";
-    boolean isOurs = old.startsWith(Keys.FILES) && Keys.passOf(old).isPresent();
+    boolean isOurs = old.startsWith(TargetKeys.FILES) && TargetKeys.passOf(old).isPresent();
     if (directory.orElse("").equals(old)
         || (!isOurs && Files.exists(link, LinkOption.NOFOLLOW_LINKS))) {
       return;
     }
-    Path next = top.resolve(Keys.PLANS + Keys.CURRENT);
+    Path next = top.resolve(TargetKeys.PLANS + TargetKeys.CURRENT);
     Files.deleteIfExists(next);
     if (directory.isPresent() && makeSymlink(next, directory.get())) {
       Files.move(next, link, StandardCopyOption.ATOMIC_MOVE);
@@ -279,12 +279,12 @@ public final class DirectoryTarget implements Target {
 
   @Override
   public boolean create(String key, byte[] content) throws IOException {
-    return create(key, content, Audience.EVERYBODY);
+    return create(key, content, EffectiveAccess.EVERYBODY);
   }
 
   @Override
-  public boolean create(String key, byte[] content, Audience source) throws IOException {
-    String unfinished = key + ".regionfs-" + Keys.random();
+  public boolean create(String key, byte[] content, EffectiveAccess source) throws IOException {
+    String unfinished = key + ".regionfs-" + TargetKeys.random();
     try {
       write(
           unfinished,
@@ -292,9 +292,9 @@ public final class DirectoryTarget implements Target {
           (into, offset) -> into.put(content, (int) offset, into.remaining()));
       setAccess(unfinished, source);
       flush();
-      String from = NativeText.of(top.resolve(unfinished));
-      FilesAt.rename(
-          FilesAt.AT_FDCWD, from, FilesAt.AT_FDCWD, NativeText.of(top.resolve(key)), false);
+      String from = RawNames.of(top.resolve(unfinished));
+      AtSyscalls.rename(
+          AtSyscalls.AT_FDCWD, from, AtSyscalls.AT_FDCWD, RawNames.of(top.resolve(key)), false);
       DurableFiles.sync(top.resolve(key).resolveSibling(""));
       return true;
     } catch (SystemCallException e) {
@@ -345,7 +345,7 @@ public final class DirectoryTarget implements Target {
 
   @Override
   public void abortCreates(Predicate<String> keys) throws IOException {
-    for (String directory : List.of(Keys.MANIFESTS, Keys.PLANS)) {
+    for (String directory : List.of(TargetKeys.MANIFESTS, TargetKeys.PLANS)) {
       for (String key : list(directory).keySet()) {
         Matcher unfinished = UNFINISHED.matcher(key);
         if (unfinished.matches() && keys.test(unfinished.group(1))) {

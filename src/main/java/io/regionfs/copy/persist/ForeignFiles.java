@@ -1,6 +1,6 @@
 package io.regionfs.copy.persist;
 
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.copy.archive.Exclusions;
 import java.io.IOException;
 import java.util.List;
@@ -20,7 +20,7 @@ public record ForeignFiles(List<String> keys) {
   private static final int MOST_NAMES = 100_000;
 
   /** The first generation of a job is empty, and shows only that the target can be written. */
-  public static ForeignFiles of(Target target) throws IOException {
+  public static ForeignFiles of(PersistTarget target) throws IOException {
     Optional<Generation> newest = Generation.newest(target);
     boolean isUnused =
         newest.isEmpty()
@@ -30,6 +30,6 @@ public record ForeignFiles(List<String> keys) {
   }
 
   public List<String> matching(Exclusions markers) {
-    return keys.stream().filter(key -> markers.matches(NativeText.of(key))).toList();
+    return keys.stream().filter(key -> markers.matches(RawNames.of(key))).toList();
   }
 }

@@ -26,27 +26,27 @@ public record Generation(
       }
       return new Generation(number, print, true, Optional.of(read), "");
     } catch (IllegalArgumentException e) {
-      String why = Keys.manifest(number) + " cannot be used, as " + e.getMessage();
+      String why = TargetKeys.manifest(number) + " cannot be used, as " + e.getMessage();
       return new Generation(number, print, ManifestFormat.hasMark(bytes), Optional.empty(), why);
     }
   }
 
   /** The numbers of a target's generations. */
-  public static NavigableSet<Long> numbers(Target target) throws IOException {
+  public static NavigableSet<Long> numbers(PersistTarget target) throws IOException {
     NavigableSet<Long> numbers = new TreeSet<>();
-    for (String key : target.list(Keys.MANIFESTS).keySet()) {
-      Keys.generationOf(key).ifPresent(numbers::add);
+    for (String key : target.list(TargetKeys.MANIFESTS).keySet()) {
+      TargetKeys.generationOf(key).ifPresent(numbers::add);
     }
     return numbers;
   }
 
   /** Empty if there is no such generation. */
-  public static Optional<Generation> read(Target target, long number) throws IOException {
-    return target.read(Keys.manifest(number)).map(bytes -> of(number, bytes));
+  public static Optional<Generation> read(PersistTarget target, long number) throws IOException {
+    return target.read(TargetKeys.manifest(number)).map(bytes -> of(number, bytes));
   }
 
   /** Empty only if the target has no generation. */
-  public static Optional<Generation> newest(Target target) throws IOException {
+  public static Optional<Generation> newest(PersistTarget target) throws IOException {
     long pruned = -1;
     for (NavigableSet<Long> all = numbers(target); !all.isEmpty(); all = numbers(target)) {
       Optional<Generation> newest = read(target, all.last());
@@ -54,7 +54,7 @@ public record Generation(
         return newest;
       }
       if (all.last() == pruned) {
-        throw new NoSuchFileException(target + "/" + Keys.manifest(pruned));
+        throw new NoSuchFileException(target + "/" + TargetKeys.manifest(pruned));
       }
       pruned = all.last();
     }
@@ -62,7 +62,7 @@ public record Generation(
   }
 
   /** Empty if it is missing or damaged. */
-  static Optional<Manifest> manifestOf(Target target, long number) throws IOException {
+  static Optional<Manifest> manifestOf(PersistTarget target, long number) throws IOException {
     return read(target, number).flatMap(Generation::manifest);
   }
 }

@@ -72,7 +72,7 @@ final class GenerationReader implements Members, Closeable {
     return false;
   }
 
-  private Target.Stored open(Manifest.Entry current) throws IOException {
+  private PersistTarget.Stored open(Manifest.Entry current) throws IOException {
     for (int i = index; i < Math.min(entries.size(), index + FILES_AHEAD); i++) {
       Manifest.Entry entry = entries.get(i);
       if (entry.file().size() > 0
@@ -99,7 +99,7 @@ final class GenerationReader implements Members, Closeable {
     }
   }
 
-  private static final class InMemory implements Target.Stored {
+  private static final class InMemory implements PersistTarget.Stored {
     private final byte[] bytes;
 
     InMemory(byte[] bytes) {

@@ -1,7 +1,7 @@
 package io.regionfs.copy.persist;
 
-import io.regionfs.copy.archive.Audience;
-import io.regionfs.copy.archive.Audiences;
+import io.regionfs.copy.archive.EffectiveAccess;
+import io.regionfs.copy.archive.EffectiveAccessTree;
 import io.regionfs.copy.archive.Progress;
 import java.io.IOException;
 import java.time.Instant;
@@ -18,7 +18,7 @@ import java.util.stream.Stream;
  * file twice nor fill the target. For one thread at a time.
  */
 final class GenerationWriter {
-  private final Target target;
+  private final PersistTarget target;
   private final Pruner pruner;
 
   /** Our passes that have failed before their manifest, and the files that they have stored. */
@@ -26,17 +26,18 @@ final class GenerationWriter {
 
   private List<Manifest.Entry> leftovers = List.of();
 
-  GenerationWriter(Target target, Pruner pruner) {
+  GenerationWriter(PersistTarget target, Pruner pruner) {
     this.target = target;
     this.pruner = pruner;
   }
 
   /** The files that the target has, and that nobody prunes until this generation exists. */
   List<Manifest.Entry> reusable(Optional<Manifest> base, long number) throws IOException {
-    Map<String, Long> sizes = target.list(Keys.FILES);
+    Map<String, Long> sizes = target.list(TargetKeys.FILES);
     return Stream.concat(
             base.stream().flatMap(manifest -> manifest.files().stream()),
-            leftovers.stream().filter(entry -> Keys.generationOf(entry.key()).orElse(0) == number))
+            leftovers.stream()
+                .filter(entry -> TargetKeys.generationOf(entry.key()).orElse(0) == number))
         .filter(entry -> sizes.getOrDefault(entry.key(), -1L) == entry.file().size())
         .toList();
   }
@@ -81,7 +82,7 @@ final class GenerationWriter {
     if (!failedPasses.isEmpty()) {
       pruner.deleteExcept(
           needed.stream().map(Manifest.Entry::key).collect(Collectors.toSet()),
-          key -> Keys.passOf(key).filter(failedPasses::contains).isPresent());
+          key -> TargetKeys.passOf(key).filter(failedPasses::contains).isPresent());
     }
   }
 
@@ -95,34 +96,35 @@ final class GenerationWriter {
   boolean makeRoom(Optional<Manifest> base, String source, int keep) throws IOException {
     leftovers = List.of();
     deleteFailedExcept(leftovers);
-    int files = target.list(Keys.FILES).size();
+    int files = target.list(TargetKeys.FILES).size();
     long number = base.map(Manifest::generation).orElse(0L) + 1;
     Optional<Manifest> newest = base;
-    if (target.list(Keys.PLANS).keySet().stream()
-        .anyMatch(key -> Keys.generationOf(key).orElse(0) == number)) {
+    if (target.list(TargetKeys.PLANS).keySet().stream()
+        .anyMatch(key -> TargetKeys.generationOf(key).orElse(0) == number)) {
       var none = new Manifest.Header(0, "", "", source, Instant.now(), keep, null, List.of());
       Manifest last = base.orElse(new Manifest(none, List.of()));
       Manifest again = last.repeatedAfter(last, source, last.header().assessment());
       newest = commit(target, again).flatMap(Generation::manifest);
       if (newest.isPresent() && base.isPresent()) {
-        History history = new History(target);
+        ResumabilityHistory history = new ResumabilityHistory(target);
         history.raise(again, history.stabilityOf(base.get()));
       }
     }
     if (newest.isPresent()) {
       pruner.prune(newest.get(), newest.get().generation() == number ? keep + 1 : keep);
     }
-    return target.list(Keys.FILES).size() < files;
+    return target.list(TargetKeys.FILES).size() < files;
   }
 
   /** Empty if another pass has written this generation. */
-  static Optional<Generation> commit(Target target, Manifest manifest) throws IOException {
+  static Optional<Generation> commit(PersistTarget target, Manifest manifest) throws IOException {
     long number = manifest.generation();
     byte[] bytes = ManifestFormat.write(manifest);
     Generation written = Generation.of(number, bytes);
     if (Generation.numbers(target).ceiling(number) == null) {
-      Audience readers =
-          Audiences.ofListing(manifest.entries().stream().map(Manifest.Entry::file).toList());
+      EffectiveAccess readers =
+          EffectiveAccessTree.ofListing(
+              manifest.entries().stream().map(Manifest.Entry::file).toList());
       // A repeated request finds the key taken by the first.
       target.create(manifest.key(), bytes, readers);
     }

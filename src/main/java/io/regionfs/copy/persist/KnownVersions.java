@@ -55,7 +55,7 @@ record KnownVersions(Lineage lineage, Workers workers) {
   }
 
   /** The digests by version, as far as the note still holds. */
-  Map<String, Digest> read(Generation newest, Target target) throws IOException {
+  Map<String, Digest> read(Generation newest, PersistTarget target) throws IOException {
     List<String> note = List.of(lineage.versions().split(" ", -1));
     if (note.size() < 3
         || !note.get(0).equals(newest.fingerprint())

@@ -4,11 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.DurableFiles;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.copy.archive.OwnDirectories;
 import java.io.IOException;
@@ -31,7 +31,7 @@ final class Lineage implements AutoCloseable {
 
   private static final String LOADED = PREFIX + "loaded";
   private static final String VERSIONS = PREFIX + "versions";
-  private static final String PROCESS = Keys.random();
+  private static final String PROCESS = TargetKeys.random();
   private static final int STICKY = 01000;
   private static final String UNFINISHED = "unfinished";
   private static final int OWNER_WRITES = 0200;
@@ -42,7 +42,7 @@ final class Lineage implements AutoCloseable {
   @MustBeClosed
   Lineage(Path path) throws SystemCallException {
     this.path = path;
-    this.directory = FilesAt.openDirectory(NativeText.of(path));
+    this.directory = AtSyscalls.openDirectory(RawNames.of(path));
   }
 
   static boolean isMark(String attribute) {
@@ -56,7 +56,7 @@ final class Lineage implements AutoCloseable {
 
   /** The name of the directory that has the marks. */
   private String marked() throws SystemCallException {
-    FileStat stat = FilesAt.stat(directory, "");
+    FileStat stat = AtSyscalls.stat(directory, "");
     int user = LibC.INSTANCE.getuid();
     String name = OwnDirectories.PREFIX + Integer.toUnsignedString(user);
     boolean isOthers = (stat.mode() & STICKY) != 0 && user != 0 && user != stat.uid();
@@ -64,18 +64,18 @@ final class Lineage implements AutoCloseable {
       return ".";
     }
     try {
-      FilesAt.makeDirectory(directory, name, 0700);
+      AtSyscalls.makeDirectory(directory, name, 0700);
     } catch (SystemCallException e) {
       if (e.errno() != Errno.EEXIST.code()) {
         throw e;
       }
     }
-    return FilesAt.stat(directory, name).uid() == user ? name : ".";
+    return AtSyscalls.stat(directory, name).uid() == user ? name : ".";
   }
 
   /** See {@link KnownVersions}. Empty if there is no such note. */
   String versions() throws IOException {
-    byte[] value = FilesAt.xattr(directory, marked(), VERSIONS);
+    byte[] value = AtSyscalls.xattr(directory, marked(), VERSIONS);
     return value == null ? "" : new String(value, UTF_8).replaceFirst("^\\d+:", "");
   }
 
@@ -87,22 +87,22 @@ final class Lineage implements AutoCloseable {
 
   /** The id for manifests. The first call chooses it. */
   String id() throws IOException {
-    if (FilesAt.lacksXattr(directory, LOADED)) {
-      return PROCESS + "-" + FilesAt.stat(directory, "").inode();
+    if (AtSyscalls.lacksXattr(directory, LOADED)) {
+      return PROCESS + "-" + AtSyscalls.stat(directory, "").inode();
     }
-    for (String attribute : FilesAt.xattrNames(directory, marked())) {
+    for (String attribute : AtSyscalls.xattrNames(directory, marked())) {
       if (attribute.startsWith(ID) && has(attribute, "")) {
         return attribute.substring(ID.length());
       }
     }
-    String id = Keys.random();
+    String id = TargetKeys.random();
     set(ID + id, "");
     return id;
   }
 
   boolean hasWrittenOrLoaded(Generation newest) throws IOException {
     Optional<Manifest> manifest = newest.manifest();
-    if (FilesAt.lacksXattr(directory, LOADED)) {
+    if (AtSyscalls.lacksXattr(directory, LOADED)) {
       return manifest.isPresent() && manifest.get().header().source().equals(id());
     }
     return has(LOADED, newest.fingerprint())
@@ -126,7 +126,7 @@ final class Lineage implements AutoCloseable {
       write(LOADED, UNFINISHED);
       return true;
     } catch (SystemCallException e) {
-      if (FilesAt.xattrNames(directory, ".").stream().anyMatch(Lineage::isMark)) {
+      if (AtSyscalls.xattrNames(directory, ".").stream().anyMatch(Lineage::isMark)) {
         throw unmarked(e);
       }
       return false;
@@ -141,7 +141,7 @@ final class Lineage implements AutoCloseable {
   }
 
   private boolean has(String attribute, String text) throws IOException {
-    return Arrays.equals(FilesAt.xattr(directory, marked(), attribute), value(text));
+    return Arrays.equals(AtSyscalls.xattr(directory, marked(), attribute), value(text));
   }
 
   private void set(String attribute, String text) throws IOException {
@@ -155,16 +155,16 @@ final class Lineage implements AutoCloseable {
 
   /** Even the owner needs the permission to write, which a loaded directory may lack. */
   private void write(String attribute, String text) throws SystemCallException {
-    FileStat stat = FilesAt.stat(directory, "");
+    FileStat stat = AtSyscalls.stat(directory, "");
     boolean isReadOnly = stat.uid() == LibC.INSTANCE.getuid() && (stat.mode() & OWNER_WRITES) == 0;
     if (isReadOnly) {
-      FilesAt.setMode(directory, ".", stat.mode() | OWNER_WRITES);
+      AtSyscalls.setMode(directory, ".", stat.mode() | OWNER_WRITES);
     }
     try {
-      FilesAt.setXattr(directory, marked(), attribute, value(text));
+      AtSyscalls.setXattr(directory, marked(), attribute, value(text));
     } finally {
       if (isReadOnly) {
-        FilesAt.setMode(directory, ".", stat.mode());
+        AtSyscalls.setMode(directory, ".", stat.mode());
       }
     }
   }
@@ -177,7 +177,7 @@ final class Lineage implements AutoCloseable {
   }
 
   private byte[] value(String text) throws SystemCallException {
-    return (FilesAt.stat(directory, "").inode() + ":" + text).getBytes(UTF_8);
+    return (AtSyscalls.stat(directory, "").inode() + ":" + text).getBytes(UTF_8);
   }
 
   @Override

@@ -1,11 +1,11 @@
 package io.regionfs.copy.persist;
 
-import static io.regionfs.copy.archive.FileNames.parent;
-import static io.regionfs.copy.archive.FileNames.partAtNumbers;
-import static io.regionfs.copy.archive.FileNames.stem;
+import static io.regionfs.copy.archive.ArchivePaths.parent;
+import static io.regionfs.copy.archive.ArchivePaths.partAtNumbers;
+import static io.regionfs.copy.archive.ArchivePaths.stem;
 import static io.regionfs.copy.persist.Lists.only;
 
-import io.regionfs.copy.persist.Activity.Seen;
+import io.regionfs.copy.persist.DirectoryActivity.Seen;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -24,7 +24,7 @@ final class LogRules {
   /** The new markers, and the finished large files of new numbered directories. */
   private final List<Seen> endsOfSaves;
 
-  LogRules(Activity activity, Baseline baseline, Instant newestGeneration) {
+  LogRules(DirectoryActivity activity, Baseline baseline, Instant newestGeneration) {
     this.quiet = activity.rule;
     this.baseline = baseline;
     this.newestGeneration = newestGeneration;
@@ -43,7 +43,7 @@ final class LogRules {
     return file.isLarge && !file.isOpen && !file.isLog && baseline.isFresh(file);
   }
 
-  /** A log stays one until {@link Activity} sees that it is rewritten. */
+  /** A log stays one until {@link DirectoryActivity} sees that it is rewritten. */
   void markLogs() {
     for (Seen file : files) {
       file.isLog = !file.isMarker && (file.isLog || behavesLikeLog(file));

@@ -1,13 +1,13 @@
 package io.regionfs.copy.persist;
 
-import static io.regionfs.copy.archive.FileNames.isIn;
-import static io.regionfs.copy.archive.FileNames.parent;
-import static io.regionfs.copy.archive.FileNames.stem;
-import static io.regionfs.copy.archive.FileNames.upwards;
+import static io.regionfs.copy.archive.ArchivePaths.isIn;
+import static io.regionfs.copy.archive.ArchivePaths.parent;
+import static io.regionfs.copy.archive.ArchivePaths.stem;
+import static io.regionfs.copy.archive.ArchivePaths.upwards;
 import static io.regionfs.copy.persist.Lists.only;
 
-import io.regionfs.copy.archive.FileNames;
-import io.regionfs.copy.persist.Activity.Seen;
+import io.regionfs.copy.archive.ArchivePaths;
+import io.regionfs.copy.persist.DirectoryActivity.Seen;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
@@ -39,7 +39,8 @@ record LossRule(Changes changes) {
     List<Seen> earlier = siblings.stream().flatMap(one -> countedIn(one.name).stream()).toList();
     return !own.isEmpty()
         && !earlier.isEmpty()
-        && siblings.stream().allMatch(one -> FileNames.BY_NUMBERS.compare(one.name, directory) < 0)
+        && siblings.stream()
+            .allMatch(one -> ArchivePaths.BY_NUMBERS.compare(one.name, directory) < 0)
         && Collections.max(changeTimes(earlier)).isBefore(Collections.min(changeTimes(own)));
   }
 

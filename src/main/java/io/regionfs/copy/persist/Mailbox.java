@@ -6,11 +6,11 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.gson.Gson;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.DurableFiles;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.copy.archive.Checksum;
 import io.regionfs.copy.archive.MountAttributes;
 import io.regionfs.copy.archive.OwnDirectories;
@@ -79,7 +79,7 @@ record Mailbox(Path path) {
   record Beat(long number, long bytes) {}
 
   /** Empty if no copier has made one. */
-  static Optional<Mailbox> find(Path directory, Target target) throws IOException {
+  static Optional<Mailbox> find(Path directory, PersistTarget target) throws IOException {
     for (Path place : places(directory, target)) {
       if (isOurs(place)) {
         return Optional.of(new Mailbox(place));
@@ -88,7 +88,7 @@ record Mailbox(Path path) {
     return Optional.empty();
   }
 
-  static Mailbox make(Path directory, Target target) throws IOException {
+  static Mailbox make(Path directory, PersistTarget target) throws IOException {
     for (Path place : places(directory, target)) {
       if (!Files.exists(place, LinkOption.NOFOLLOW_LINKS)
           && Files.isWritable(place.resolveSibling(""))) {
@@ -103,7 +103,7 @@ record Mailbox(Path path) {
   }
 
   private static boolean isOurs(Path place) throws IOException {
-    FileStat stat = FilesAt.statIfThere(FilesAt.AT_FDCWD, NativeText.of(place));
+    FileStat stat = AtSyscalls.statIfThere(AtSyscalls.AT_FDCWD, RawNames.of(place));
     return stat != null
         && stat.isDirectory()
         && stat.uid() == LibC.INSTANCE.getuid()
@@ -111,7 +111,7 @@ record Mailbox(Path path) {
   }
 
   /** The highest first. The directory need not exist. */
-  private static List<Path> places(Path directory, Target target) throws IOException {
+  private static List<Path> places(Path directory, PersistTarget target) throws IOException {
     Path given = directory.toAbsolutePath();
     Path existing = given;
     while (!Files.exists(existing)) {

@@ -1,8 +1,8 @@
 package io.regionfs.copy.persist;
 
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
+import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.archive.ArchivedFile;
-import io.regionfs.copy.archive.FileNames;
 import io.regionfs.copy.archive.snapshot.Digest;
 import java.time.Instant;
 import java.util.List;
@@ -23,7 +23,7 @@ public record Manifest(Header header, List<Entry> entries) {
       new Manifest(new Header(0, "", "", "", Instant.EPOCH, 1, null, List.of()), List.of());
 
   /**
-   * @param pass that has written it, see {@link Keys}
+   * @param pass that has written it, see {@link TargetKeys}
    * @param previous the pass of the generation before; empty if there is none
    * @param source the id of the directory, see {@link Lineage}
    * @param time at which the directory had this state
@@ -75,7 +75,7 @@ public record Manifest(Header header, List<Entry> entries) {
   }
 
   /**
-   * @param stability when it was written; {@link History} knows if it has risen since
+   * @param stability when it was written; {@link ResumabilityHistory} knows if it has risen since
    * @param reason why it is not quiet, for people
    * @param since when the unrest began; {@code written} is until when it was seen
    * @param fallback the generation that a job loads in place of this one; 0 if there is none
@@ -83,13 +83,13 @@ public record Manifest(Header header, List<Entry> entries) {
    * @param saves null if 0.7.0 has written it
    */
   public record Assessment(
-      Stability stability,
+      Resumability stability,
       String reason,
       Instant since,
       Instant written,
       long fallback,
       Set<String> unfinished,
-      @Nullable Saves saves) {}
+      @Nullable RetainedGenerations saves) {}
 
   /**
    * @param key where the bytes of a regular file are; empty for other entries
@@ -162,7 +162,7 @@ public record Manifest(Header header, List<Entry> entries) {
 
   /** For people. */
   public List<String> tornPaths() {
-    return torn().stream().map(Entry::name).map(NativeText::shown).toList();
+    return torn().stream().map(Entry::name).map(RawNames::shown).toList();
   }
 
   List<Entry> torn() {
@@ -176,12 +176,12 @@ public record Manifest(Header header, List<Entry> entries) {
 
   /** The paths of the growing files, for people. */
   public List<String> growing() {
-    return entries.stream().filter(Entry::growing).map(Entry::name).map(NativeText::shown).toList();
+    return entries.stream().filter(Entry::growing).map(Entry::name).map(RawNames::shown).toList();
   }
 
   /** Without these names, what lies below them, and further names of those files. */
   Manifest without(Set<String> names) {
-    Predicate<String> stays = name -> FileNames.upwards(name).noneMatch(names::contains);
+    Predicate<String> stays = name -> ArchivePaths.upwards(name).noneMatch(names::contains);
     return new Manifest(
         header,
         Lists.only(
@@ -192,7 +192,7 @@ public record Manifest(Header header, List<Entry> entries) {
   /** The same state, as the generation after another. */
   Manifest repeatedAfter(Manifest newest, String source, @Nullable Assessment state) {
     long number = newest.generation() + 1;
-    String pass = Keys.newPass(number);
+    String pass = TargetKeys.newPass(number);
     String previous = newest.header.pass;
     return new Manifest(
         new Header(
@@ -211,7 +211,7 @@ public record Manifest(Header header, List<Entry> entries) {
 
   /** The key of the manifest itself. */
   public String key() {
-    return Keys.manifest(generation());
+    return TargetKeys.manifest(generation());
   }
 
   /** The directory of the target that has all regular files under their paths, if there is one. */
@@ -219,10 +219,9 @@ public record Manifest(Header header, List<Entry> entries) {
     List<Entry> files = files();
     return files.stream()
         .findFirst()
-        .flatMap(entry -> Keys.passOf(entry.key))
-        .map(pass -> Keys.FILES + pass)
+        .flatMap(entry -> TargetKeys.passOf(entry.key))
+        .map(pass -> TargetKeys.FILES + pass)
         .filter(top ->
-            files.stream()
-                .allMatch(one -> one.key.equals(top + "/" + NativeText.shown(one.name()))));
+            files.stream().allMatch(one -> one.key.equals(top + "/" + RawNames.shown(one.name()))));
   }
 }

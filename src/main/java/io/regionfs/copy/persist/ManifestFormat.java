@@ -10,10 +10,10 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.copy.archive.ArchivedFile;
 import io.regionfs.copy.archive.Checksum;
-import io.regionfs.copy.archive.Segment;
+import io.regionfs.copy.archive.DataExtent;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.time.DateTimeException;
@@ -134,7 +134,7 @@ final class ManifestFormat {
       json.add("saves", GSON.toJsonTree(assessment.saves()));
     }
     putBytes(json, "hosts", header.hosts().isEmpty() ? null : String.join("\n", header.hosts()));
-    putBytes(json, "directory", header.path().isEmpty() ? null : NativeText.of(header.path()));
+    putBytes(json, "directory", header.path().isEmpty() ? null : RawNames.of(header.path()));
     putBytes(
         json, "missing", header.missing().isEmpty() ? null : String.join("\0", header.missing()));
     return json;
@@ -158,11 +158,11 @@ final class ManifestFormat {
     if (file.isFile()) {
       json.addProperty("size", file.size());
     }
-    if (Segment.lengthOf(file.segments()) < file.size()) {
+    if (DataExtent.lengthOf(file.segments()) < file.size()) {
       JsonArray data = new JsonArray();
-      for (Segment segment : file.segments()) {
-        data.add(segment.offset());
-        data.add(segment.length());
+      for (DataExtent extent : file.segments()) {
+        data.add(extent.offset());
+        data.add(extent.length());
       }
       json.add("data", data);
     }
@@ -191,8 +191,8 @@ final class ManifestFormat {
     if (bytes == null) {
       return;
     }
-    String text = NativeText.shown(bytes);
-    if (NativeText.of(text).equals(bytes)) {
+    String text = RawNames.shown(bytes);
+    if (RawNames.of(text).equals(bytes)) {
       json.addProperty(field, text);
     } else {
       json.addProperty(
@@ -250,22 +250,22 @@ final class ManifestFormat {
         Math.max(1, field(json, "keep").getAsInt()),
         json.has("state") ? assessment(json) : null,
         bytes(json, "hosts").orElse("").lines().toList(),
-        NativeText.shown(bytes(json, "directory").orElse("")),
+        RawNames.shown(bytes(json, "directory").orElse("")),
         bytes(json, "missing").map(names -> List.of(names.split("\0", -1))).orElse(List.of()));
   }
 
   private static Manifest.Assessment assessment(JsonObject json) {
     return new Manifest.Assessment(
-        Arrays.stream(Stability.values())
+        Arrays.stream(Resumability.values())
             .filter(one -> one.word().equals(field(json, "state").getAsString()))
             .findAny()
-            .orElse(Stability.RECENT),
+            .orElse(Resumability.RECENT),
         field(json, "reason").getAsString(),
         Instant.parse(field(json, "since").getAsString()),
         Instant.parse(field(json, "written").getAsString()),
         number(json, "fallback"),
         Set.copyOf(List.of(bytes(json, "unfinished").orElse("").split("\0", -1))),
-        GSON.fromJson(json.get("saves"), Saves.class));
+        GSON.fromJson(json.get("saves"), RetainedGenerations.class));
   }
 
   static Manifest.Entry entry(JsonObject json) {
@@ -291,7 +291,7 @@ final class ManifestFormat {
       return new Manifest.Entry(file, "", 0, false);
     }
     String key = field(json, "key").getAsString();
-    if (!Keys.isFile(key) || file.size() < 0) {
+    if (!TargetKeys.isFile(key) || file.size() < 0) {
       throw new JsonParseException("wrong key or size");
     }
     long checksum = Long.parseUnsignedLong(field(json, "checksum").getAsString(), 16);
@@ -306,23 +306,23 @@ final class ManifestFormat {
         json.has("torn") ? new Manifest.Tear(number(json, "lastWhole")) : null);
   }
 
-  private static List<Segment> segments(JsonObject json) {
+  private static List<DataExtent> segments(JsonObject json) {
     long size = number(json, "size");
     if (!json.has("data")) {
-      return size == 0 ? List.of() : List.of(new Segment(0, size));
+      return size == 0 ? List.of() : List.of(new DataExtent(0, size));
     }
-    List<Segment> segments = new ArrayList<>();
+    List<DataExtent> extents = new ArrayList<>();
     long end = 0;
     Iterator<JsonElement> numbers = json.get("data").getAsJsonArray().iterator();
     while (numbers.hasNext()) {
-      Segment next = new Segment(numbers.next().getAsLong(), numbers.next().getAsLong());
+      DataExtent next = new DataExtent(numbers.next().getAsLong(), numbers.next().getAsLong());
       if (next.offset() < end || next.length() <= 0 || next.length() > size - next.offset()) {
         throw new JsonParseException("wrong segment");
       }
-      segments.add(next);
+      extents.add(next);
       end = next.offset() + next.length();
     }
-    return segments;
+    return extents;
   }
 
   private static Map<String, byte[]> xattrs(JsonObject json) {
@@ -343,7 +343,7 @@ final class ManifestFormat {
       byte[] decoded = Base64.getDecoder().decode(json.get(field + BASE64).getAsString());
       return Optional.of(new String(decoded, ISO_8859_1));
     }
-    return Optional.ofNullable(json.get(field)).map(text -> NativeText.of(text.getAsString()));
+    return Optional.ofNullable(json.get(field)).map(text -> RawNames.of(text.getAsString()));
   }
 
   private static long number(JsonObject json, String field) {

@@ -1,16 +1,16 @@
 package io.regionfs.copy.persist;
 
-import static io.regionfs.copy.archive.FileNames.areNamesakes;
-import static io.regionfs.copy.archive.FileNames.parent;
-import static io.regionfs.copy.archive.FileNames.stem;
-import static io.regionfs.copy.archive.FileNames.upwards;
+import static io.regionfs.copy.archive.ArchivePaths.areNamesakes;
+import static io.regionfs.copy.archive.ArchivePaths.parent;
+import static io.regionfs.copy.archive.ArchivePaths.stem;
+import static io.regionfs.copy.archive.ArchivePaths.upwards;
 import static io.regionfs.copy.persist.Lists.only;
 import static java.util.Comparator.comparing;
 import static java.util.stream.Collectors.groupingBy;
 import static java.util.stream.Collectors.toSet;
 
-import io.regionfs.copy.archive.FileNames;
-import io.regionfs.copy.persist.Activity.Seen;
+import io.regionfs.copy.archive.ArchivePaths;
+import io.regionfs.copy.persist.DirectoryActivity.Seen;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
@@ -23,7 +23,7 @@ final class MarkerRule {
   private final List<Seen> directories;
   private final List<Seen> withoutMarker;
 
-  MarkerRule(Activity activity) {
+  MarkerRule(DirectoryActivity activity) {
     markers = activity.markers();
     directories = markers.isEmpty() ? List.of() : activity.directories();
     Set<String> marked = markers.stream().flatMap(marker -> upwards(marker.name)).collect(toSet());
@@ -44,7 +44,7 @@ final class MarkerRule {
   private Stream<Seen> highestOfNumberedSiblings() {
     return directories.stream().collect(groupingBy(one -> stem(one.name))).values().stream()
         .map(siblings ->
-            Collections.max(siblings, comparing(one -> one.name, FileNames.BY_NUMBERS)));
+            Collections.max(siblings, comparing(one -> one.name, ArchivePaths.BY_NUMBERS)));
   }
 
   private boolean hasChangedSinceASiblingsMarker(Seen directory) {

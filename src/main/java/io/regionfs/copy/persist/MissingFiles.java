@@ -3,9 +3,9 @@ package io.regionfs.copy.persist;
 import static java.util.stream.Collectors.toSet;
 
 import io.regionfs.base.model.DatabaseJournals;
+import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.archive.Exclusions;
 import io.regionfs.copy.archive.FileChangedException;
-import io.regionfs.copy.archive.FileNames;
 import io.regionfs.copy.archive.LostStores;
 import io.regionfs.copy.archive.LostStores.Loss;
 import io.regionfs.copy.archive.MountAttributes;
@@ -128,7 +128,7 @@ final class MissingFiles {
         last.entries(),
         entry ->
             !absent.isEmpty()
-                && FileNames.upwards(entry.name()).anyMatch(absent::contains)
+                && ArchivePaths.upwards(entry.name()).anyMatch(absent::contains)
                 && (entry.file().isFile()
                     ? keys.contains(entry.key())
                     : entry.file().sameAs() == null));
@@ -176,7 +176,7 @@ final class MissingFiles {
   }
 
   private boolean isLost(String name) {
-    return lost.containsKey(name) || FileNames.upwards(name).anyMatch(blocked::contains);
+    return lost.containsKey(name) || ArchivePaths.upwards(name).anyMatch(blocked::contains);
   }
 
   /** The names whose present bytes a generation lacks. */

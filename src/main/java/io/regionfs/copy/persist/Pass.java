@@ -2,10 +2,10 @@ package io.regionfs.copy.persist;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.archive.ArchivedFile;
-import io.regionfs.copy.archive.Audience;
-import io.regionfs.copy.archive.Audiences;
-import io.regionfs.copy.archive.FileNames;
+import io.regionfs.copy.archive.EffectiveAccess;
+import io.regionfs.copy.archive.EffectiveAccessTree;
 import io.regionfs.copy.archive.Progress;
 import io.regionfs.copy.archive.snapshot.Digest;
 import io.regionfs.copy.archive.snapshot.FileStatus;
@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
 final class Pass {
   private final Draft draft;
   private final String name;
-  private final Target target;
+  private final PersistTarget target;
   private final Workers workers;
   private final List<Item> items = new ArrayList<>();
 
@@ -52,7 +52,8 @@ final class Pass {
 
     Item(TreeSnapshot.Member member, Manifest.@Nullable Entry kept) {
       this.member = member;
-      this.ownKey = Keys.file(/* pass= */ name, /* name= */ member.file().name(), items.size());
+      this.ownKey =
+          TargetKeys.file(/* pass= */ name, /* name= */ member.file().name(), items.size());
       this.kept = kept;
       this.key = kept == null ? "" : kept.key();
     }
@@ -107,9 +108,9 @@ final class Pass {
       Tears tears) {}
 
   /** Files with the bytes of the stored entries are not sent. */
-  Pass(Draft draft, List<Manifest.Entry> stored, Target target, Workers workers)
+  Pass(Draft draft, List<Manifest.Entry> stored, PersistTarget target, Workers workers)
       throws IOException {
-    this.name = Keys.newPass(draft.header.generation());
+    this.name = TargetKeys.newPass(draft.header.generation());
     this.draft = draft;
     this.target = target;
     this.workers = workers;
@@ -118,7 +119,7 @@ final class Pass {
     }
     Set<String> kept = new HashSet<>();
     for (Manifest.Entry entry : draft.standIns) {
-      String parent = FileNames.parent(entry.name());
+      String parent = ArchivePaths.parent(entry.name());
       if (draft.snapshot.hasDirectory(parent) || kept.contains(parent)) {
         kept.add(entry.name());
         items.add(new Item(new TreeSnapshot.Member(entry.file(), null), entry));
@@ -229,15 +230,16 @@ final class Pass {
 
   /** Also for reused files, whose sources may have been closed since they were sent. */
   private void setAccess() throws IOException {
-    Map<String, Audience> sources = Audiences.byName(described());
-    Map<String, Audience> byKey = new HashMap<>();
+    Map<String, EffectiveAccess> sources = EffectiveAccessTree.byName(described());
+    Map<String, EffectiveAccess> byKey = new HashMap<>();
     for (Item item : Lists.only(items, one -> !one.key.isEmpty())) {
       String path = item.member.file().name();
-      byKey.merge(item.key, sources.getOrDefault(path, Audience.NOBODY), Audience::and);
+      byKey.merge(
+          item.key, sources.getOrDefault(path, EffectiveAccess.NOBODY), EffectiveAccess::and);
       if (item.key.equals(item.ownKey)) {
-        Keys.directoriesOf(item.key, path)
-            .forEach(
-                (key, source) -> byKey.put(key, sources.getOrDefault(source, Audience.NOBODY)));
+        TargetKeys.directoriesOf(item.key, path)
+            .forEach((key, source) ->
+                byKey.put(key, sources.getOrDefault(source, EffectiveAccess.NOBODY)));
       }
     }
     workers.forEach(byKey.entrySet(), one -> target.setAccess(one.getKey(), one.getValue()));
@@ -277,7 +279,7 @@ final class Pass {
 
   private Mailbox.Order orderOf(List<Item> share) {
     return Mailbox.Order.of(
-        Keys.PLANS + name,
+        TargetKeys.PLANS + name,
         share.stream().map(item -> item.entry().withKey(item.ownKey)).toList(),
         Map.of());
   }
@@ -290,7 +292,8 @@ final class Pass {
             .filter(item -> target.hasLinks() || item.key.isEmpty() || item.key.equals(item.ownKey))
             .map(item -> item.member.file().size() + " " + item.ownKey + "\n")
             .collect(Collectors.joining());
-    target.create(Keys.PLANS + name, keys.getBytes(UTF_8), Audiences.ofListing(described()));
+    target.create(
+        TargetKeys.PLANS + name, keys.getBytes(UTF_8), EffectiveAccessTree.ofListing(described()));
   }
 
   private List<ArchivedFile> described() {
@@ -311,7 +314,7 @@ final class Pass {
     sent.file(true);
   }
 
-  private record Sending(HeldFile.Reader reader, Progress sent) implements Target.Source {
+  private record Sending(HeldFile.Reader reader, Progress sent) implements PersistTarget.Source {
     @Override
     public void fill(ByteBuffer into, long offset) throws IOException {
       sent.bytes(into.remaining());

@@ -1,7 +1,7 @@
 package io.regionfs.copy.persist;
 
-import io.regionfs.base.posix.FilesAt;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.AtSyscalls;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.copy.archive.EvictionAttributes;
 import io.regionfs.copy.archive.Exclusions;
 import io.regionfs.copy.archive.FileChangedException;
@@ -45,7 +45,7 @@ public final class Persister implements AutoCloseable {
   private static final Duration WATCH_PAUSE = Duration.ofMillis(250);
 
   private final Path directory;
-  private final Target target;
+  private final PersistTarget target;
   private final Options options;
   private final InstantSource clock;
   private final Workers workers = new Workers();
@@ -98,7 +98,7 @@ public final class Persister implements AutoCloseable {
   public record Outcome(
       Manifest manifest,
       boolean isNew,
-      Stability stability,
+      Resumability stability,
       List<Progress.Warning> warnings,
       List<String> unread,
       Optional<String> doubt,
@@ -114,11 +114,11 @@ public final class Persister implements AutoCloseable {
   }
 
   /** The caller closes the target. */
-  public Persister(Path directory, Target target, Options options) {
+  public Persister(Path directory, PersistTarget target, Options options) {
     this(directory, target, options, InstantSource.system());
   }
 
-  Persister(Path directory, Target target, Options options, InstantSource clock) {
+  Persister(Path directory, PersistTarget target, Options options, InstantSource clock) {
     this.clock = clock;
     this.directory = directory;
     this.target = target;
@@ -136,7 +136,7 @@ public final class Persister implements AutoCloseable {
 
   /** The directory has just been loaded. */
   public void onLoaded(Restore restore) throws IOException {
-    filesystem = FilesAt.stat(NativeText.of(directory.toRealPath())).filesystem();
+    filesystem = AtSyscalls.stat(RawNames.of(directory.toRealPath())).filesystem();
     own = restore.newest();
     assessor.onLoaded(restore);
     tears.onLoaded(restore.manifest());
@@ -193,7 +193,7 @@ public final class Persister implements AutoCloseable {
         }
       } catch (IOException e) {
         boolean wasOvertaken = e instanceof GenerationWriter.OvertakenException;
-        boolean mayHelp = wasOvertaken || (Target.isFull(e) && makeRoom(base));
+        boolean mayHelp = wasOvertaken || (PersistTarget.isFull(e) && makeRoom(base));
         if (!mayHelp || passes >= MOST_PASSES) {
           throw e;
         }
@@ -222,7 +222,7 @@ public final class Persister implements AutoCloseable {
         var _ = look();
       }
       Set<String> buffers = overwrites.sinceStart();
-      for (Activity.Seen file : assessor.activity.seen.values()) {
+      for (DirectoryActivity.Seen file : assessor.activity.seen.values()) {
         boolean hasFailed = !file.isDirectory && file.name.equals(failure.name());
         boolean isSuspect =
             buffers.contains(file.name)
@@ -239,7 +239,7 @@ public final class Persister implements AutoCloseable {
   /** The open files that are not yet known to be large logs. An attempt finds only one of them. */
   private List<String> possibleBuffers(int root) throws IOException {
     List<String> names = new ArrayList<>();
-    for (Activity.Seen file : assessor.activity.seen.values()) {
+    for (DirectoryActivity.Seen file : assessor.activity.seen.values()) {
       if (file.isOpen
           && !file.isDirectory
           && !file.wasTruncated
@@ -259,7 +259,8 @@ public final class Persister implements AutoCloseable {
             .anyMatch(one -> !one.isLog && !one.isDirectory && one.active.isAfter(time))) {
       return recent;
     }
-    Stability raised = new History(target).raise(recent.manifest, Stability.QUIET);
+    Resumability raised =
+        new ResumabilityHistory(target).raise(recent.manifest, Resumability.QUIET);
     return prune(recent.manifest, recent.isNew, raised, recent.warnings);
   }
 
@@ -292,7 +293,7 @@ public final class Persister implements AutoCloseable {
       throw evicts(evicting.get());
     }
     lineage.requireLoaded(force);
-    long now = FilesAt.stat(lineage.directory(), "").filesystem();
+    long now = AtSyscalls.stat(lineage.directory(), "").filesystem();
     if (base.isPresent() && !force) {
       Generation newest = base.get();
       boolean isKnown = known != null && known.fingerprint().equals(newest.fingerprint());
@@ -313,7 +314,7 @@ public final class Persister implements AutoCloseable {
   private void requireWhole(TreeSnapshot snapshot, Optional<Manifest> base) throws IOException {
     for (TreeSnapshot.Member member : snapshot.members()) {
       if (EvictionAttributes.evicts(member.file())) {
-        throw evicts(directory.resolve(NativeText.shown(member.file().name())));
+        throw evicts(directory.resolve(RawNames.shown(member.file().name())));
       }
     }
     if (base.isPresent()
@@ -342,7 +343,7 @@ public final class Persister implements AutoCloseable {
         new HashMap<>(base.isEmpty() || force ? Map.of() : versions.read(base.get(), target));
     reusable.forEach(entry -> digests.put(entry.version(), entry.digest()));
     digests.remove("");
-    History history = new History(target);
+    ResumabilityHistory history = new ResumabilityHistory(target);
     if (trusted.isPresent()) {
       assessor.continueFrom(trusted.get(), history);
     }
@@ -375,7 +376,7 @@ public final class Persister implements AutoCloseable {
       Manifest.Header header = header(base, source, root, snapshot);
       snapshot.addTorn(missing.torn());
       requireWhole(snapshot, trusted);
-      Stability state = Objects.requireNonNull(header.assessment()).stability();
+      Resumability state = Objects.requireNonNull(header.assessment()).stability();
       var standIns = missing.standIns(trusted.orElse(Manifest.NONE), reusable);
       var draft = new Pass.Draft(header, snapshot, assessor.activity.logs(), standIns, tears);
       try {
@@ -433,11 +434,11 @@ public final class Persister implements AutoCloseable {
   }
 
   private Outcome prune(
-      Manifest newest, boolean isNew, Stability stability, List<Progress.Warning> warnings) {
+      Manifest newest, boolean isNew, Resumability stability, List<Progress.Warning> warnings) {
     List<String> unread = missing.missingThoughReadable();
     Optional<String> doubt = missing.doubt();
     try {
-      assessor.continueFrom(newest, new History(target));
+      assessor.continueFrom(newest, new ResumabilityHistory(target));
       pruner.prune(newest, keep(Optional.of(newest)));
       return new Outcome(newest, isNew, stability, warnings, unread, doubt, Optional.empty());
     } catch (IOException e) {

@@ -22,19 +22,19 @@ import java.util.stream.Collectors;
  * it. A pass for a generation that exists can no longer succeed, and a pass for a later one needs
  * only its own files and those of the newest generation. So pruning needs no lock and no clock.
  */
-record Pruner(Target target, Workers workers) {
+record Pruner(PersistTarget target, Workers workers) {
   private static final Pattern PLANNED = Pattern.compile("(?m)^(\\d{1,18}) (.+)$");
 
   /**
-   * Keeps this generation, all later ones, {@code keep - 1} earlier ones, its {@link Saves}, the
-   * newest whole one, to which the target's link then leads, and the last whole copies of their
-   * torn files.
+   * Keeps this generation, all later ones, {@code keep - 1} earlier ones, its {@link
+   * RetainedGenerations}, the newest whole one, to which the target's link then leads, and the last
+   * whole copies of their torn files.
    */
   void prune(Manifest newest, int keep) throws IOException {
     List<Manifest> kept = new ArrayList<>(List.of(newest));
     List<IOException> refusals = new ArrayList<>();
-    History history = new History(target);
-    Saves saves = history.savesOf(newest);
+    ResumabilityHistory history = new ResumabilityHistory(target);
+    RetainedGenerations retained = history.savesOf(newest);
     Predicate<Manifest> isWhole = one -> history.stabilityOf(one).isWhole();
     List<Generation> unneeded = new ArrayList<>();
     for (long number :
@@ -46,10 +46,10 @@ record Pruner(Target target, Workers workers) {
       if (kept.size() < keep && older.manifest().isEmpty()) {
         throw new IOException(
             "%s: move it and %s out of the target, or wait until newer generations displace it"
-                .formatted(older.problem(), Keys.filesOf(target, number)));
+                .formatted(older.problem(), TargetKeys.filesOf(target, number)));
       }
       if (kept.size() < keep
-          || (saves.has(number) && older.manifest().isPresent())
+          || (retained.has(number) && older.manifest().isPresent())
           || (older.manifest().filter(isWhole).isPresent() && kept.stream().noneMatch(isWhole))
           || !older.hasMark()) {
         older.manifest().ifPresent(kept::add);
@@ -66,19 +66,19 @@ record Pruner(Target target, Workers workers) {
     // A single pass right after a save is not known to be at rest, but may be all that there is.
     Optional<Manifest> only =
         Optional.of(newest)
-            .filter(one -> saves.last() == 0 && history.stabilityOf(one) == Stability.RECENT);
+            .filter(one -> retained.last() == 0 && history.stabilityOf(one) == Resumability.RECENT);
     Optional<String> current =
         kept.stream().filter(isWhole).findFirst().or(() -> only).flatMap(Manifest::directory);
-    attempt(any -> target.setCurrent(current), Keys.CURRENT, refusals);
+    attempt(any -> target.setCurrent(current), TargetKeys.CURRENT, refusals);
     for (Generation older : unneeded) {
-      if (!attempt(target::delete, Keys.manifest(older.number()), refusals)) {
+      if (!attempt(target::delete, TargetKeys.manifest(older.number()), refusals)) {
         older.manifest().ifPresent(kept::add);
       }
     }
     Set<String> needed = new HashSet<>();
     kept.forEach(one -> one.files().forEach(entry -> needed.add(entry.key())));
     deleteExcept(
-        needed, key -> Keys.generationOf(key).orElse(Long.MAX_VALUE) <= newest.generation());
+        needed, key -> TargetKeys.generationOf(key).orElse(Long.MAX_VALUE) <= newest.generation());
     workers.forEach(history.staleMarks(), target::delete);
     if (!refusals.isEmpty()) {
       throw refusals.get(0);
@@ -90,11 +90,14 @@ record Pruner(Target target, Workers workers) {
    */
   void deleteExcept(Set<String> needed, Predicate<String> ended) throws IOException {
     Map<String, Set<String>> byPass =
-        target.list(Keys.FILES).keySet().stream()
-            .collect(Collectors.groupingBy(key -> Keys.passOf(key).orElse(""), Collectors.toSet()));
+        target.list(TargetKeys.FILES).keySet().stream()
+            .collect(
+                Collectors.groupingBy(
+                    key -> TargetKeys.passOf(key).orElse(""), Collectors.toSet()));
     List<IOException> refusals = new ArrayList<>();
-    for (String plan : target.list(Keys.PLANS).keySet()) {
-      Optional<String> pass = Keys.passOf(plan).filter(name -> plan.equals(Keys.PLANS + name));
+    for (String plan : target.list(TargetKeys.PLANS).keySet()) {
+      Optional<String> pass =
+          TargetKeys.passOf(plan).filter(name -> plan.equals(TargetKeys.PLANS + name));
       if (pass.isPresent() && ended.test(plan)) {
         Set<String> stored = byPass.getOrDefault(pass.get(), Set.of());
         attempt(key -> prunePass(key, stored, needed), plan, refusals);
@@ -132,7 +135,8 @@ record Pruner(Target target, Workers workers) {
   /** A writer that has still seen the plan after its last file leaves that file to us. */
   private void deleteLateArrivals(List<String> missing) throws IOException {
     if (!missing.isEmpty()) {
-      workers.forEach(Lists.only(missing, target.list(Keys.FILES)::containsKey), target::delete);
+      workers.forEach(
+          Lists.only(missing, target.list(TargetKeys.FILES)::containsKey), target::delete);
     }
   }
 
@@ -142,8 +146,8 @@ record Pruner(Target target, Workers workers) {
     return PLANNED
         .matcher(text)
         .results()
-        .filter(line -> Keys.isFile(line.group(2)))
-        .filter(line -> Keys.passOf(line.group(2)).equals(Keys.passOf(plan)))
+        .filter(line -> TargetKeys.isFile(line.group(2)))
+        .filter(line -> TargetKeys.passOf(line.group(2)).equals(TargetKeys.passOf(plan)))
         .collect(
             Collectors.toMap(
                 line -> line.group(2), line -> Long.valueOf(line.group(1)), Math::max));

@@ -1,7 +1,7 @@
 package io.regionfs.copy.persist;
 
-import io.regionfs.base.posix.NativeText;
-import io.regionfs.copy.archive.FileNames;
+import io.regionfs.base.posix.RawNames;
+import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.archive.Progress;
 import io.regionfs.copy.archive.TreeLoader;
 import io.regionfs.copy.archive.snapshot.Workers;
@@ -24,7 +24,7 @@ import java.util.stream.Collectors;
  *
  * @param manifest the part of the whole one that is loaded
  */
-public record Restore(Target target, Generation newest, Manifest whole, Manifest manifest) {
+public record Restore(PersistTarget target, Generation newest, Manifest whole, Manifest manifest) {
   /** The default of {@code run --persist-fallback}. */
   public static final Duration USUALLY_MOST_LOST = Duration.ofMinutes(15);
 
@@ -33,7 +33,7 @@ public record Restore(Target target, Generation newest, Manifest whole, Manifest
    *
    * @param number empty: the newest
    */
-  public static Optional<Restore> of(Target target, OptionalLong number) throws IOException {
+  public static Optional<Restore> of(PersistTarget target, OptionalLong number) throws IOException {
     Optional<Generation> newest = Generation.newest(target);
     if (newest.isEmpty()) {
       return Optional.empty();
@@ -49,17 +49,18 @@ public record Restore(Target target, Generation newest, Manifest whole, Manifest
     return Optional.of(new Restore(target, newest.get(), manifest.get(), manifest.get()));
   }
 
-  private static String wayOn(Target target, Optional<Generation> unusable) throws IOException {
+  private static String wayOn(PersistTarget target, Optional<Generation> unusable)
+      throws IOException {
     if (unusable.isEmpty()) {
       return ": 'regionfs generations' lists the others";
     }
     Long before = Generation.numbers(target).lower(unusable.get().number());
-    String manifest = target + "/" + Keys.manifest(unusable.get().number());
+    String manifest = target + "/" + TargetKeys.manifest(unusable.get().number());
     return before == null
         ? ": there is no other generation, so copy what you need from %s/%s, and go on with a new target"
-            .formatted(target, Keys.FILES)
+            .formatted(target, TargetKeys.FILES)
         : ": 'regionfs load --generation %d' loads the one before; for 'run' to go on from it, move %s and %s out of the target"
-            .formatted(before, manifest, Keys.filesOf(target, unusable.get().number()));
+            .formatted(before, manifest, TargetKeys.filesOf(target, unusable.get().number()));
   }
 
   /**
@@ -69,7 +70,7 @@ public record Restore(Target target, Generation newest, Manifest whole, Manifest
    * @param mostLost the longest unrest that is given up
    */
   public Restore resumable(Duration mostLost) throws IOException {
-    History history = new History(target);
+    ResumabilityHistory history = new ResumabilityHistory(target);
     return history
         .fallback(whole, mostLost)
         .map(older -> new Restore(target, newest, older, history.finishedPart(older)))
@@ -94,17 +95,19 @@ public record Restore(Target target, Generation newest, Manifest whole, Manifest
       var found =
           Lists.only(
               manifest.entries(),
-              one -> NativeText.shown(one.name()).equals(path.replaceFirst("/+$", "")));
+              one -> RawNames.shown(one.name()).equals(path.replaceFirst("/+$", "")));
       if (found.isEmpty() || found.get(0).name().isEmpty()) {
         throw new RefusedException("generation %d has no path '%s'", manifest.generation(), path);
       }
       found.forEach(one -> names.add(one.name()));
     }
     long number = last.generation() + 1;
-    Saves saves = new History(target).savesOf(last).withSkipped(last.generation()).withSkips(0);
-    saves = saves.withRest(manifest.generation(), true).withRest(number, !names.isEmpty());
+    RetainedGenerations retained =
+        new ResumabilityHistory(target).savesOf(last).withSkipped(last.generation()).withSkips(0);
+    retained = retained.withRest(manifest.generation(), true).withRest(number, !names.isEmpty());
     Instant time = manifest.header().time();
-    var finished = new Manifest.Assessment(Stability.FINAL, "", time, time, 0, Set.of(), saves);
+    var finished =
+        new Manifest.Assessment(Resumability.FINAL, "", time, time, 0, Set.of(), retained);
     Manifest repeated = manifest.without(names).repeatedAfter(last, "", finished);
     Generation written =
         GenerationWriter.commit(target, repeated)
@@ -120,18 +123,18 @@ public record Restore(Target target, Generation newest, Manifest whole, Manifest
   public List<String> damaged(Progress failedLoad) {
     Set<String> bad =
         failedLoad.problems().stream()
-            .filter(problem -> problem.reason().contains(target + "/" + Keys.FILES))
+            .filter(problem -> problem.reason().contains(target + "/" + TargetKeys.FILES))
             .map(Progress.Problem::file)
             .collect(Collectors.toCollection(TreeSet::new));
     Set<String> needed =
         manifest.files().stream()
-            .map(entry -> NativeText.shown(entry.name()))
+            .map(entry -> RawNames.shown(entry.name()))
             .filter(name -> !bad.contains(name))
-            .flatMap(FileNames::upwards)
+            .flatMap(ArchivePaths::upwards)
             .collect(Collectors.toSet());
     return bad.stream()
         .map(name ->
-            FileNames.upwards(name)
+            ArchivePaths.upwards(name)
                 .filter(at -> !needed.contains(at))
                 .reduce(name, (lower, upper) -> upper))
         .distinct()
@@ -141,12 +144,12 @@ public record Restore(Target target, Generation newest, Manifest whole, Manifest
   /** The paths of the stored generation that are not loaded. */
   public List<String> leftOut() {
     Set<String> names = whole.assessment().map(Manifest.Assessment::unfinished).orElse(Set.of());
-    return whole.equals(manifest) ? List.of() : names.stream().map(NativeText::shown).toList();
+    return whole.equals(manifest) ? List.of() : names.stream().map(RawNames::shown).toList();
   }
 
   /** Why the generation may have half a checkpoint; empty if it is at rest. */
   public String doubt() throws IOException {
-    boolean isWhole = new History(target).stabilityOf(whole).isWhole();
+    boolean isWhole = new ResumabilityHistory(target).stabilityOf(whole).isWhole();
     return whole.assessment().filter(any -> !isWhole).map(Manifest.Assessment::reason).orElse("");
   }
 
@@ -162,7 +165,7 @@ public record Restore(Target target, Generation newest, Manifest whole, Manifest
       progress.warning(
           entry.name(),
           "it is torn: it was read after the other files, while the job was changing it; %s whole copy of %s"
-              .formatted(copy, NativeText.shown(entry.name())));
+              .formatted(copy, RawNames.shown(entry.name())));
     }
     Set<String> names = Lists.setOf(manifest.entries(), Manifest.Entry::name);
     for (String name : manifest.header().missing()) {
@@ -178,7 +181,7 @@ public record Restore(Target target, Generation newest, Manifest whole, Manifest
     if (!Files.exists(directory)) {
       return List.of();
     }
-    try (TreeLoader loader = new TreeLoader(NativeText.of(directory), false, new Progress())) {
+    try (TreeLoader loader = new TreeLoader(RawNames.of(directory), false, new Progress())) {
       return manifest.entries().stream()
           .filter(entry -> !entry.file().isDirectory() && loader.isPresent(entry.name()))
           .map(Manifest.Entry::name)
@@ -200,7 +203,7 @@ public record Restore(Target target, Generation newest, Manifest whole, Manifest
     // An interrupt of this thread ends the reads of all.
     StoredBytes stored = new StoredBytes(target, Thread.currentThread()::isInterrupted);
     try (Lineage lineage = new Lineage(directory);
-        TreeLoader loader = new TreeLoader(NativeText.of(directory), overwrite, progress);
+        TreeLoader loader = new TreeLoader(RawNames.of(directory), overwrite, progress);
         GenerationReader reader =
             new GenerationReader(
                 stored, GenerationReader.inLoadOrder(manifest), loader::isReserved);

@@ -1,10 +1,10 @@
 package io.regionfs.copy.persist;
 
-import static io.regionfs.copy.archive.FileNames.isIn;
-import static io.regionfs.copy.archive.FileNames.partAtNumbers;
+import static io.regionfs.copy.archive.ArchivePaths.isIn;
+import static io.regionfs.copy.archive.ArchivePaths.partAtNumbers;
 import static io.regionfs.copy.persist.Lists.only;
 
-import io.regionfs.copy.persist.Activity.Seen;
+import io.regionfs.copy.persist.DirectoryActivity.Seen;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -35,7 +35,7 @@ final class SaveRules {
   }
 
   /**
-   * @param earlierSkips as in {@link Saves}
+   * @param earlierSkips as in {@link RetainedGenerations}
    */
   SaveRules(Changes changes, Look look, int earlierSkips) {
     this.changes = changes;
@@ -137,14 +137,16 @@ final class SaveRules {
     return openFiles().stream().anyMatch(file -> file.isLarge);
   }
 
-  Stability stability() {
+  Resumability stability() {
     if (!openFiles().isEmpty() || leftOut.isPresent()) {
-      return Stability.PARTIAL;
+      return Resumability.PARTIAL;
     }
     if (!isDirectoryAtRest() || hasOnlyLogsSoFar()) {
-      return Stability.RECENT;
+      return Resumability.RECENT;
     }
-    return look.jobRuns() || look.job == JobState.SUCCEEDED ? Stability.QUIET : Stability.FINAL;
+    return look.jobRuns() || look.job == JobState.SUCCEEDED
+        ? Resumability.QUIET
+        : Resumability.FINAL;
   }
 
   private boolean hasOnlyLogsSoFar() {
@@ -164,9 +166,11 @@ final class SaveRules {
   }
 
   /** What pruning keeps once this state is generation {@code next}. */
-  Saves savesAfter(Saves before, long next) {
-    Saves saves = changes.replaced.isEmpty() ? before : before.withLastReplaced();
-    return isDirectoryAtRest() ? saves.withRest(next, largeFilesDiffer()).withSkips(skips) : saves;
+  RetainedGenerations savesAfter(RetainedGenerations before, long next) {
+    RetainedGenerations retained = changes.replaced.isEmpty() ? before : before.withLastReplaced();
+    return isDirectoryAtRest()
+        ? retained.withRest(next, largeFilesDiffer()).withSkips(skips)
+        : retained;
   }
 
   private boolean largeFilesDiffer() {
@@ -180,7 +184,7 @@ final class SaveRules {
    *
    * @param next the number of this state
    */
-  long fallback(Saves after, long next) {
+  long fallback(RetainedGenerations after, long next) {
     if (doubt().isEmpty()) {
       return 0;
     }

@@ -1,9 +1,9 @@
 package io.regionfs.copy.persist;
 
+import io.regionfs.copy.archive.DataExtent;
 import io.regionfs.copy.archive.MountAttributes;
 import io.regionfs.copy.archive.Progress;
 import io.regionfs.copy.archive.Reservation;
-import io.regionfs.copy.archive.Segment;
 import io.regionfs.copy.archive.TreeLoader;
 import io.regionfs.copy.archive.snapshot.Workers;
 import java.io.IOException;
@@ -84,7 +84,7 @@ final class SpreadLoad {
     List<Manifest.Entry> left = new ArrayList<>();
     for (Reserved file : ordered) {
       if (done.contains(file.entry.name())) {
-        progress.bytes(Segment.lengthOf(file.entry.file().segments()));
+        progress.bytes(DataExtent.lengthOf(file.entry.file().segments()));
       } else {
         loader.cancel(file.empty);
         left.add(file.entry);

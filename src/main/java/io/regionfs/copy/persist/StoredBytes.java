@@ -4,8 +4,8 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.model.ExtentSet;
 import io.regionfs.base.threads.ParallelRanges;
 import io.regionfs.copy.archive.ArchivedFile;
+import io.regionfs.copy.archive.DataExtent;
 import io.regionfs.copy.archive.Members;
-import io.regionfs.copy.archive.Segment;
 import io.regionfs.copy.archive.snapshot.RangeChecksums;
 import java.io.IOException;
 import java.io.InputStream;
@@ -28,7 +28,7 @@ final class StoredBytes {
   private static final String PRUNED =
       "is missing: if a running 'persist' has pruned it, load a newer generation, or raise --keep";
 
-  private final Target target;
+  private final PersistTarget target;
   private final BooleanSupplier cancelled;
 
   @GuardedBy("this")
@@ -42,7 +42,7 @@ final class StoredBytes {
   @GuardedBy("this")
   private Set<Long> searched = Set.of();
 
-  StoredBytes(Target target, BooleanSupplier cancelled) {
+  StoredBytes(PersistTarget target, BooleanSupplier cancelled) {
     this.target = target;
     this.cancelled = cancelled;
   }
@@ -61,14 +61,14 @@ final class StoredBytes {
 
   /** Opens the stored copy of one file. */
   interface Opening {
-    Target.Stored open() throws IOException;
+    PersistTarget.Stored open() throws IOException;
   }
 
   ArchivedFile.Contents contentsOf(Manifest.Entry entry, Opening opening) {
     return out -> new StoredFile(this, entry).copy(opening, out);
   }
 
-  Target.Stored openRanges(Manifest.Entry entry) throws IOException {
+  PersistTarget.Stored openRanges(Manifest.Entry entry) throws IOException {
     return open(entry, target::openRanges);
   }
 
@@ -140,15 +140,15 @@ final class StoredBytes {
     StoredFile(StoredBytes stored, Manifest.Entry entry) {
       this.stored = stored;
       this.entry = entry;
-      for (Segment segment : entry.file().segments()) {
-        data.add(segment.offset(), segment.offset() + segment.length());
+      for (DataExtent extent : entry.file().segments()) {
+        data.add(extent.offset(), extent.offset() + extent.length());
       }
     }
 
     void copy(Opening opening, ArchivedFile.Sink out) throws IOException {
       long size = entry.file().size();
       if (size > 0) {
-        try (Target.Stored in = opening.open()) {
+        try (PersistTarget.Stored in = opening.open()) {
           boolean inOrder = in.needsOrder() || ParallelRanges.MOST_THREADS == 1;
           long rangeBytes = inOrder ? ParallelRanges.UNDIVIDED : ParallelRanges.BYTES;
           if (size > rangeBytes || data.end() < size) {
@@ -162,7 +162,7 @@ final class StoredBytes {
       }
     }
 
-    private void copy(Target.Stored in, long from, long to, ArchivedFile.Sink out)
+    private void copy(PersistTarget.Stored in, long from, long to, ArchivedFile.Sink out)
         throws IOException {
       ByteBuffer buffer = BUFFER.get();
       for (long at = from; at < to; at += BUFFER_BYTES) {

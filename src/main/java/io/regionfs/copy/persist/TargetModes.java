@@ -1,12 +1,12 @@
 package io.regionfs.copy.persist;
 
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
-import io.regionfs.base.posix.NativeText;
 import io.regionfs.base.posix.PosixAcl;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
-import io.regionfs.copy.archive.Audience;
+import io.regionfs.copy.archive.EffectiveAccess;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -39,18 +39,19 @@ final class TargetModes {
    * Opens or closes a file or a directory, so that it admits the users whom its source admits. As
    * for any new file, the umask counts unless the file has inherited an ACL.
    */
-  static void apply(Path file, Audience source) throws IOException {
-    String path = NativeText.of(file);
-    FileStat stat = FilesAt.stat(FilesAt.AT_FDCWD, path);
-    boolean hasAcl = FilesAt.xattr(FilesAt.AT_FDCWD, path, PosixAcl.ACCESS) != null;
-    Audience copy = hasAcl ? Audience.ofCopy(FilesAt.AT_FDCWD, path) : Audience.of(stat);
-    int shared = source.limit(copy) & Audience.NOT_OWNER & (hasAcl ? PERMISSIONS : ~UMASK);
+  static void apply(Path file, EffectiveAccess source) throws IOException {
+    String path = RawNames.of(file);
+    FileStat stat = AtSyscalls.stat(AtSyscalls.AT_FDCWD, path);
+    boolean hasAcl = AtSyscalls.xattr(AtSyscalls.AT_FDCWD, path, PosixAcl.ACCESS) != null;
+    EffectiveAccess copy =
+        hasAcl ? EffectiveAccess.ofCopy(AtSyscalls.AT_FDCWD, path) : EffectiveAccess.of(stat);
+    int shared = source.limit(copy) & EffectiveAccess.NOT_OWNER & (hasAcl ? PERMISSIONS : ~UMASK);
     int mode = stat.isDirectory() ? 0700 | shared : 0600 | (shared & 0066);
     if (mode == (stat.mode() & PERMISSIONS) || !(stat.isFile() || stat.isDirectory())) {
       return;
     }
     try {
-      FilesAt.setMode(FilesAt.AT_FDCWD, path, mode | (stat.mode() & SET_GID));
+      AtSyscalls.setMode(AtSyscalls.AT_FDCWD, path, mode | (stat.mode() & SET_GID));
     } catch (SystemCallException e) {
       if (!REFUSALS.contains(e.errno())) {
         throw e;

@@ -17,7 +17,7 @@ public record ActivityReply(
     List<Host> hosts,
     List<FileUse> files,
     List<CacheUse> caches,
-    List<Persisted> persisted,
+    List<PersistStatus> persisted,
     NodeStatus.Service metadata,
     @Nullable Map<String, Long> hurtFiles,
     List<NodeStatus.Trouble> trouble,

@@ -33,8 +33,8 @@ public final class Balancer {
   public static MoveOutcome run(TreeWalk tree, PrintWriter err) {
     Balancer balancer = new Balancer(tree.node().ask(ControlCommand.HOSTS).hosts());
     FileMover mover = new FileMover(tree.node(), err);
-    List<Blocked> blocked = tree.forEach(found -> balancer.consider(found, mover));
-    return mover.finish().plusBlocked(blocked);
+    List<UnavailablePath> unavailable = tree.forEach(found -> balancer.consider(found, mover));
+    return mover.finish().plusBlocked(unavailable);
   }
 
   private void consider(TreeWalk.Found found, FileMover mover) {

@@ -42,9 +42,9 @@ public record ControlCommand<Q, R>(
       new ControlCommand<>("host-forget", HostMessages.Forget.class, Empty.class, USUAL);
   public static final ControlCommand<HostMessages.Freeze, Empty> FREEZE =
       new ControlCommand<>("freeze", HostMessages.Freeze.class, Empty.class, USUAL);
-  public static final ControlCommand<Persisted.Report, Empty> PERSISTING =
+  public static final ControlCommand<PersistStatus.Report, Empty> PERSISTING =
       new ControlCommand<>(
-          "persisting", Persisted.Report.class, Empty.class, Duration.ofSeconds(2));
+          "persisting", PersistStatus.Report.class, Empty.class, Duration.ofSeconds(2));
   public static final ControlCommand<FileMessages.Describe, FileMessages.Description> REGION =
       new ControlCommand<>(
           "region", FileMessages.Describe.class, FileMessages.Description.class, USUAL);
@@ -78,13 +78,17 @@ public record ControlCommand<Q, R>(
       new ControlCommand<>(
           "move", MoveMessages.Moves.class, MoveMessages.Reports.class, Duration.ofMinutes(1));
 
-  public static final ControlCommand<ReplicaMessages.Request, ReplicaMessages.Reports> PREFETCH =
-      new ControlCommand<>(
-          "prefetch", ReplicaMessages.Request.class, ReplicaMessages.Reports.class, USUAL);
+  public static final ControlCommand<CachedCopyMessages.Request, CachedCopyMessages.Reports>
+      PREFETCH =
+          new ControlCommand<>(
+              "prefetch",
+              CachedCopyMessages.Request.class,
+              CachedCopyMessages.Reports.class,
+              USUAL);
 
-  public static final ControlCommand<ReplicaMessages.Request, ReplicaMessages.Reports> EVICT =
+  public static final ControlCommand<CachedCopyMessages.Request, CachedCopyMessages.Reports> EVICT =
       new ControlCommand<>(
-          "evict", ReplicaMessages.Request.class, ReplicaMessages.Reports.class, USUAL);
+          "evict", CachedCopyMessages.Request.class, CachedCopyMessages.Reports.class, USUAL);
 
   public static final ControlCommand<MoveMessages.Drain, MoveMessages.Draining> DRAIN =
       new ControlCommand<>("drain", MoveMessages.Drain.class, MoveMessages.Draining.class, USUAL);

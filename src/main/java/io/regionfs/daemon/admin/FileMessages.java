@@ -47,7 +47,7 @@ public final class FileMessages {
   }
 
   /**
-   * What a listing leaves out because it is {@link Blocked}.
+   * What a listing leaves out because it is {@link UnavailablePath}.
    *
    * @param directory its index in the request
    * @param name its bytes as ISO 8859-1; empty: the directory itself, which counts as complete
@@ -55,7 +55,7 @@ public final class FileMessages {
   public record BlockedEntry(int directory, String name, String host) {}
 
   /**
-   * Asks whether a path, or a directory on the way to it, is {@link Blocked}.
+   * Asks whether a path, or a directory on the way to it, is {@link UnavailablePath}.
    *
    * @param path as {@link ControlClient#pathInMount}
    */

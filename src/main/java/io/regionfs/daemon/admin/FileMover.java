@@ -1,7 +1,7 @@
 package io.regionfs.daemon.admin;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.daemon.admin.MoveOutcome.Failure;
 import java.io.PrintWriter;
 import java.util.ArrayList;
@@ -143,7 +143,7 @@ public final class FileMover {
       progressLine.close();
       throw new CommandException(
           "%s; %s moved, and %s may still move in the background: run this again"
-              .formatted(e.getMessage(), Counts.files(files), Counts.files(moves.size())),
+              .formatted(e.getMessage(), CountFormat.files(files), CountFormat.files(moves.size())),
           e);
     }
   }
@@ -180,7 +180,7 @@ public final class FileMover {
   private void show() {
     progressLine.show(() -> {
       long copied = bytes + moves.stream().mapToLong(move -> move.copied).sum();
-      return Counts.files(files) + " moved, " + Sizes.format(copied);
+      return CountFormat.files(files) + " moved, " + SizeFormat.format(copied);
     });
   }
 }

@@ -1,6 +1,6 @@
 package io.regionfs.daemon.admin;
 
-import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.CountFormat;
 import io.regionfs.metadata.Metadata;
 import java.io.PrintWriter;
 import java.util.HashSet;
@@ -62,7 +62,7 @@ public record HostDrain(TreeWalk tree, String host) {
   public void requireEmpty(MoveOutcome outcome, PrintWriter err) {
     if (outcome.copiesLeft() > 0) {
       err.println(
-          Counts.of(outcome.copiesLeft(), "copy stays", "copies stay")
+          CountFormat.of(outcome.copiesLeft(), "copy stays", "copies stay")
               + ", because no other host can take another one: while "
               + host
               + " is away, these files have one copy fewer");
@@ -80,7 +80,7 @@ public record HostDrain(TreeWalk tree, String host) {
     long id = draining.id();
     Set<Long> remaining = new HashSet<>(draining.remaining());
     Set<Long> seen = new HashSet<>(); // a file may have several names
-    List<Blocked> blocked =
+    List<UnavailablePath> unavailable =
         tree.forEach(found -> {
           long inode = found.entry().inode();
           // Only the host knows of a copy that is still being made there.
@@ -89,7 +89,7 @@ public record HostDrain(TreeWalk tree, String host) {
           }
         });
     String unseen =
-        blocked.isEmpty()
+        unavailable.isEmpty()
             ? "an open file without a name"
             : "a file without a name or in a blocked path";
     for (long inode : remaining) {
@@ -97,7 +97,7 @@ public record HostDrain(TreeWalk tree, String host) {
         mover.move(unseen + " (inode " + inode + ")", inode, "", id);
       }
     }
-    return mover.finish().plusBlocked(blocked);
+    return mover.finish().plusBlocked(unavailable);
   }
 
   /**

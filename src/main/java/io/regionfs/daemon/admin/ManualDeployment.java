@@ -1,6 +1,6 @@
 package io.regionfs.daemon.admin;
 
-import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.ShellQuoting;
 import java.nio.file.Path;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -14,7 +14,7 @@ public record ManualDeployment(@Nullable Path mountPoint) implements Deployment 
   @Override
   public String command(String... words) {
     return "regionfs "
-        + ShellWords.command(
+        + ShellQuoting.command(
             Stream.concat(Stream.of(words), Stream.ofNullable(mountPoint)).toArray());
   }
 

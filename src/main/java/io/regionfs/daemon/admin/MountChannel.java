@@ -3,8 +3,8 @@ package io.regionfs.daemon.admin;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.posix.FilesAt;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.AtSyscalls;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.mounts.MountTable;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -152,9 +152,9 @@ public final class MountChannel {
                 .at(mountPoint)
                 .filter(mount -> mount.hasOption("user_id=0"))
                 .isPresent());
-    String path = NativeText.of(mountPoint.toString());
+    String path = RawNames.of(mountPoint.toString());
     return name -> {
-      byte[] value = FilesAt.xattr(FilesAt.AT_FDCWD, path, prefix + name);
+      byte[] value = AtSyscalls.xattr(AtSyscalls.AT_FDCWD, path, prefix + name);
       if (value == null) {
         throw new IOException("the mount takes no commands");
       }

@@ -1,7 +1,7 @@
 package io.regionfs.daemon.admin;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.SizeFormat;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.stream.Stream;
@@ -18,8 +18,8 @@ public record MoveOutcome(
     long partlyMoved,
     long copiesLeft,
     List<Failure> failures,
-    List<Blocked> blocked)
-    implements Blocked.Report {
+    List<UnavailablePath> blocked)
+    implements UnavailablePath.Report {
   public static final MoveOutcome NONE = new MoveOutcome(0, 0, 0, 0, List.of(), List.of());
 
   /** A file that did not move. */
@@ -36,7 +36,7 @@ public record MoveOutcome(
   }
 
   /** Adds paths that were left out. */
-  public MoveOutcome plusBlocked(List<Blocked> paths) {
+  public MoveOutcome plusBlocked(List<UnavailablePath> paths) {
     return plus(new MoveOutcome(0, 0, 0, 0, List.of(), paths));
   }
 
@@ -47,7 +47,7 @@ public record MoveOutcome(
 
   /** "3 files with 1.5 GiB". */
   public String summary() {
-    return Counts.files(files) + " with " + Sizes.format(bytes);
+    return CountFormat.files(files) + " with " + SizeFormat.format(bytes);
   }
 
   /**
@@ -58,10 +58,10 @@ public record MoveOutcome(
    */
   public void requireSuccess(PrintWriter err, String cure) {
     failures.forEach(failure -> err.println(failure.path + ": " + failure.reason));
-    Blocked.print(blocked, err);
+    UnavailablePath.print(blocked, err);
     if (!failures.isEmpty()) {
-      throw new CommandException(Counts.files(failures.size()) + " did not move: " + cure);
+      throw new CommandException(CountFormat.files(failures.size()) + " did not move: " + cure);
     }
-    Blocked.requireNone(blocked);
+    UnavailablePath.requireNone(blocked);
   }
 }

@@ -29,13 +29,13 @@ public record NodeStatus(
     @Nullable PageCache pageCache,
     @Nullable Restarts restarts,
     List<CacheUse> caches,
-    List<Persisted> persisted,
+    List<PersistStatus> persisted,
     List<ActivityReply.FileUse> hotFiles,
     List<HostMessages.Host> nodes,
     Service metadata,
     @Nullable Map<String, Long> hurtFiles,
     List<Trouble> trouble,
-    List<Blocked> blocked,
+    List<UnavailablePath> blocked,
     long blockedOmitted) {
 
   /**

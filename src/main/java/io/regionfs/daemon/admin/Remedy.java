@@ -15,7 +15,7 @@ public record Remedy(String text, @Nullable String command) {
 
   /** For the shell of this process. */
   Remedy adapted() {
-    return command == null ? this : new Remedy(text, Program.adapted(command));
+    return command == null ? this : new Remedy(text, CommandHints.adapted(command));
   }
 
   /** The command comes last, so that it can be copied up to the end of the line. */

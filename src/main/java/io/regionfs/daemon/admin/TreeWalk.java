@@ -1,7 +1,7 @@
 package io.regionfs.daemon.admin;
 
 import com.google.errorprone.annotations.CheckReturnValue;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -15,8 +15,8 @@ import java.util.function.UnaryOperator;
 
 /**
  * Walks through all that is below a directory. The node asks the metadata service, so no file is
- * opened and no request goes through the kernel. A walk goes on past what is {@link Blocked}, and
- * returns those paths.
+ * opened and no request goes through the kernel. A walk goes on past what is {@link
+ * UnavailablePath}, and returns those paths.
  *
  * @param inode the number of the directory. It is asked for at the start of each walk
  */
@@ -32,7 +32,7 @@ public record TreeWalk(ControlClient node, Path directory, LongSupplier inode) {
   public record Found(String path, FileMessages.Entry entry) {
     /** The path for people. */
     public String shownPath() {
-      return NativeText.shown(path);
+      return RawNames.shown(path);
     }
   }
 
@@ -40,7 +40,7 @@ public record TreeWalk(ControlClient node, Path directory, LongSupplier inode) {
 
   /** The directory's path with its bytes as ISO 8859-1. */
   public String root() {
-    return NativeText.of(directory.toString());
+    return RawNames.of(directory.toString());
   }
 
   /** Turns the path of what is found into the form of {@link ControlClient#pathInMount}. */
@@ -52,7 +52,7 @@ public record TreeWalk(ControlClient node, Path directory, LongSupplier inode) {
 
   /** As {@link #forEach}, but a file with several names is found only once. */
   @CheckReturnValue
-  public List<Blocked> forEachInode(Consumer<Found> each) {
+  public List<UnavailablePath> forEachInode(Consumer<Found> each) {
     return forEachInode(each, TreeWalk::refuse);
   }
 
@@ -60,7 +60,7 @@ public record TreeWalk(ControlClient node, Path directory, LongSupplier inode) {
    * @param denied is told of each directory that this user may not read, and the walk goes on
    */
   @CheckReturnValue
-  public List<Blocked> forEachInode(Consumer<Found> each, Consumer<String> denied) {
+  public List<UnavailablePath> forEachInode(Consumer<Found> each, Consumer<String> denied) {
     Set<Long> linked = new HashSet<>();
     return forEach(
         found -> {
@@ -80,14 +80,14 @@ public record TreeWalk(ControlClient node, Path directory, LongSupplier inode) {
    * @throws CommandException at a directory that this user may not read
    */
   @CheckReturnValue
-  public List<Blocked> forEach(Consumer<Found> each) {
+  public List<UnavailablePath> forEach(Consumer<Found> each) {
     return forEach(each, TreeWalk::refuse);
   }
 
-  private List<Blocked> forEach(Consumer<Found> each, Consumer<String> denied) {
+  private List<UnavailablePath> forEach(Consumer<Found> each, Consumer<String> denied) {
     UnaryOperator<String> inMount = pathsInMount();
     Deque<Directory> left = new ArrayDeque<>(List.of(new Directory(root(), inode.getAsLong())));
-    List<Blocked> blocked = new ArrayList<>();
+    List<UnavailablePath> unavailable = new ArrayList<>();
     long after = 0;
     while (!left.isEmpty()) {
       List<Directory> asked = new ArrayList<>();
@@ -98,11 +98,11 @@ public record TreeWalk(ControlClient node, Path directory, LongSupplier inode) {
       List<String> paths = asked.stream().map(Directory::path).map(inMount).toList();
       FileMessages.Listing listing =
           node.ask(ControlCommand.TREE, new FileMessages.ListDirectories(inodes, after, paths));
-      listing.denied().forEach(index -> denied.accept(NativeText.shown(asked.get(index).path)));
+      listing.denied().forEach(index -> denied.accept(RawNames.shown(asked.get(index).path)));
       for (FileMessages.BlockedEntry one : listing.blocked()) {
         String path =
             asked.get(one.directory()).path + (one.name().isEmpty() ? "" : "/" + one.name());
-        blocked.add(new Blocked(NativeText.shown(path), one.host()));
+        unavailable.add(new UnavailablePath(RawNames.shown(path), one.host()));
       }
       after = listing.after();
       for (int i = asked.size() - 1; i >= listing.done(); i--) {
@@ -116,6 +116,6 @@ public record TreeWalk(ControlClient node, Path directory, LongSupplier inode) {
         }
       }
     }
-    return blocked;
+    return unavailable;
   }
 }

@@ -1,6 +1,6 @@
 package io.regionfs.daemon.doctor;
 
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.SizeFormat;
 import java.util.List;
 
 /** Checks the resource limits that a node inherits. Source: getrlimit(2). */
@@ -27,11 +27,11 @@ record LimitChecks(ExaminedMachine machine) {
         ? Finding.fail(
             "file limit",
             "files may have only %s, and a mount needs %s"
-                .formatted(Sizes.format(bytes), Sizes.format(STEP_BYTES)),
+                .formatted(SizeFormat.format(bytes), SizeFormat.format(STEP_BYTES)),
             cure)
         : Finding.warn(
             "file limit",
-            "files in the mount can have only " + Sizes.format(bytes - bytes % STEP_BYTES),
+            "files in the mount can have only " + SizeFormat.format(bytes - bytes % STEP_BYTES),
             cure);
   }
 

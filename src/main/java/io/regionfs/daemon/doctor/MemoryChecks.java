@@ -1,8 +1,8 @@
 package io.regionfs.daemon.doctor;
 
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.base.posix.memory.MemoryGroup;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.daemon.state.LogoutCleanup;
 import java.io.IOException;
 import java.nio.file.FileStore;
@@ -35,9 +35,9 @@ record MemoryChecks(ExaminedMachine machine) {
     try {
       FileStore store = Files.getFileStore(machine.path("dev/shm"));
       String found =
-          Sizes.format(store.getUsableSpace())
+          SizeFormat.format(store.getUsableSpace())
               + " free of "
-              + Sizes.format(store.getTotalSpace())
+              + SizeFormat.format(store.getTotalSpace())
               + " in /dev/shm ("
               + store.type()
               + ")";
@@ -55,7 +55,7 @@ record MemoryChecks(ExaminedMachine machine) {
     } catch (IOException e) {
       return Finding.warn(
           "memory",
-          "/dev/shm: " + Directories.reason(e),
+          "/dev/shm: " + DefaultDirectories.reason(e),
           "mount -t tmpfs tmpfs /dev/shm, or give --memory-dir on another tmpfs");
     }
   }
@@ -80,7 +80,8 @@ record MemoryChecks(ExaminedMachine machine) {
             Finding.fail(
                 "memory limit",
                 "the job has only %s on this host, and RegionFS needs %s beside its files"
-                    .formatted(Sizes.format(group.limitBytes()), Sizes.format(SMALL_GROUP)),
+                    .formatted(
+                        SizeFormat.format(group.limitBytes()), SizeFormat.format(SMALL_GROUP)),
                 group.cure(machine.environment())));
   }
 
@@ -93,9 +94,9 @@ record MemoryChecks(ExaminedMachine machine) {
     }
     MemoryGroup group = narrowest.get();
     String found =
-        Sizes.format(group.freeBytes())
+        SizeFormat.format(group.freeBytes())
             + " free of "
-            + Sizes.format(group.limitBytes())
+            + SizeFormat.format(group.limitBytes())
             + " in memory cgroup "
             + group.path();
     return group.freeBytes() >= SMALL_GROUP
@@ -121,14 +122,16 @@ record MemoryChecks(ExaminedMachine machine) {
               ? "/" + HUGE_PAGES + " forbids them"
               : "used for large files if the mount is root's (see mount --huge-pages)");
     } catch (IOException e) {
-      return Finding.ok("huge pages", "unknown: " + Directories.reason(e));
+      return Finding.ok("huge pages", "unknown: " + DefaultDirectories.reason(e));
     }
   }
 
   /** Checks the disk on which the metadata service of a mount writes its log. */
   private Finding state() {
     Path state =
-        new Directories(machine.uid(), machine.environment()).state(Path.of("/x")).getParent();
+        new DefaultDirectories(machine.uid(), machine.environment())
+            .state(Path.of("/x"))
+            .getParent();
     return disk("state", Objects.requireNonNull(state));
   }
 
@@ -147,7 +150,7 @@ record MemoryChecks(ExaminedMachine machine) {
     }
     try {
       long free = Files.getFileStore(there).getUsableSpace();
-      String found = Sizes.format(free) + " free for state in " + state;
+      String found = SizeFormat.format(free) + " free for state in " + state;
       return free >= SMALL_DISK
           ? Finding.ok(check, found)
           : Finding.warn(
@@ -155,7 +158,7 @@ record MemoryChecks(ExaminedMachine machine) {
               found + ": below 64 MiB a metadata service refuses changes",
               "make room, or give --state-dir on another disk");
     } catch (IOException e) {
-      return Finding.warn(check, state + ": " + Directories.reason(e), "give --state-dir");
+      return Finding.warn(check, state + ": " + DefaultDirectories.reason(e), "give --state-dir");
     }
   }
 }

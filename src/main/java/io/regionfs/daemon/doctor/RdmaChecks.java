@@ -1,11 +1,11 @@
 package io.regionfs.daemon.doctor;
 
-import io.regionfs.base.model.Sizes;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.base.model.SizeFormat;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.net.verbs.DeviceLimits;
 import io.regionfs.net.verbs.device.DeviceFiles;
 import io.regionfs.net.verbs.device.Libraries;
-import io.regionfs.net.verbs.device.MemoryLock;
+import io.regionfs.net.verbs.device.MemlockLimit;
 import io.regionfs.net.verbs.device.RdmaDevice;
 import io.regionfs.net.verbs.device.RdmaDevices;
 import io.regionfs.net.verbs.device.RdmaPort;
@@ -46,7 +46,7 @@ record RdmaChecks(ExaminedMachine machine, RdmaDevices devices, Question questio
       unsupported = devices.unsupported();
     } catch (IOException e) {
       return List.of(
-          Finding.warn("rdma", "unreadable: " + Directories.reason(e), "run this as root"));
+          Finding.warn("rdma", "unreadable: " + DefaultDirectories.reason(e), "run this as root"));
     }
     if (all.isEmpty()) {
       String none =
@@ -98,7 +98,7 @@ record RdmaChecks(ExaminedMachine machine, RdmaDevices devices, Question questio
               "rdma driver", "no driver in /etc/libibverbs.d", "apt-get install ibverbs-providers")
           : Finding.ok("rdma driver", String.join(" ", names.stream().sorted().toList()));
     } catch (IOException e) {
-      return Finding.warn("rdma driver", Directories.reason(e), "run this as root");
+      return Finding.warn("rdma driver", DefaultDirectories.reason(e), "run this as root");
     }
   }
 
@@ -117,15 +117,15 @@ record RdmaChecks(ExaminedMachine machine, RdmaDevices devices, Question questio
 
   private Finding memoryLock(boolean needed) {
     try {
-      MemoryLock lock = MemoryLock.of(machine.root());
+      MemlockLimit lock = MemlockLimit.of(machine.root());
       if (lock.isTiny() && needed) {
         return Finding.warn(
             "memlock",
             lock.text()
                 + ": an RDMA device needs "
-                + (MemoryLock.LEAST_BYTES >> 20)
+                + (MemlockLimit.LEAST_BYTES >> 20)
                 + " MiB plus the memory to lend",
-            MemoryLock.cure());
+            MemlockLimit.cure());
       }
       return Finding.ok(
           "memlock", lock.text() + (lock.isTiny() ? " (enough without an RDMA device)" : ""));
@@ -233,7 +233,9 @@ record RdmaChecks(ExaminedMachine machine, RdmaDevices devices, Question questio
         + (port.interfaces().isEmpty() ? "" : ", " + String.join(" ", port.interfaces()))
         + ", "
         + (addresses.isEmpty() ? "no address" : addresses)
-        + (port.isActive() && port.megabits() > 0 ? ", " + Sizes.linkSpeed(port.megabits()) : "");
+        + (port.isActive() && port.megabits() > 0
+            ? ", " + SizeFormat.linkSpeed(port.megabits())
+            : "");
   }
 
   private static String text(DeviceLimits limits) {

@@ -1,8 +1,8 @@
 package io.regionfs.daemon.meta;
 
 import io.regionfs.client.Addresses;
-import io.regionfs.daemon.admin.Program;
-import io.regionfs.daemon.state.ReplicaIdentity;
+import io.regionfs.daemon.admin.CommandHints;
+import io.regionfs.daemon.state.MetaReplicaIdentity;
 import io.regionfs.proto.AdministrationReply;
 import java.util.ArrayList;
 import java.util.List;
@@ -32,12 +32,12 @@ import org.jspecify.annotations.Nullable;
  * @param rejoins whether a replica that may have had another disk enters under a new number
  */
 public record BootstrapDecision(
-    ReplicaIdentity own, ReplicaAddresses peers, boolean joins, boolean rejoins) {
+    MetaReplicaIdentity own, MetaReplicaAddresses peers, boolean joins, boolean rejoins) {
   public static final String NO_LEADER = "there is no leader";
 
   /** The decision. Exactly one component is set. */
-  record Conclusion(@Nullable ReplicaIdentity member, String waits, String refusal) {
-    static Conclusion member(ReplicaIdentity identity) {
+  record Conclusion(@Nullable MetaReplicaIdentity member, String waits, String refusal) {
+    static Conclusion member(MetaReplicaIdentity identity) {
       return new Conclusion(identity, "", "");
     }
 
@@ -100,11 +100,11 @@ public record BootstrapDecision(
 
   private Conclusion rejoin(AdministrationReply leader, boolean hadDisk) {
     Conclusion asListed = enter(leader);
-    ReplicaIdentity member = asListed.member();
+    MetaReplicaIdentity member = asListed.member();
     boolean wasVoter =
         hadDisk
             || leader.getVotersList().stream()
-                .anyMatch(voter -> ReplicaIdentity.standsFor(voter.getId(), own.id()));
+                .anyMatch(voter -> MetaReplicaIdentity.standsFor(voter.getId(), own.id()));
     return member != null && wasVoter ? Conclusion.member(member.successor()) : asListed;
   }
 
@@ -120,7 +120,7 @@ public record BootstrapDecision(
     for (Map.Entry<Integer, AdministrationReply> entry : answers.entrySet()) {
       AdministrationReply answer = entry.getValue();
       String who = "replica " + entry.getKey() + " at " + address(entry.getKey());
-      if (!ReplicaIdentity.standsFor(answer.getId(), entry.getKey())) {
+      if (!MetaReplicaIdentity.standsFor(answer.getId(), entry.getKey())) {
         return who + " says that it is replica " + answer.getId() + ": --peers is wrong";
       }
       if (knowsAnotherDisk(answer) && !(rejoins && own.clusterId().isEmpty())) {
@@ -131,7 +131,7 @@ public record BootstrapDecision(
       } else if (own.clusterId().isEmpty() && !joins && differs(answer)) {
         return who
             + " was started with other --peers, "
-            + ReplicaAddresses.of(answer.getVotersList()).text()
+            + MetaReplicaAddresses.of(answer.getVotersList()).text()
             + ": start all with the same list";
       }
     }
@@ -146,7 +146,7 @@ public record BootstrapDecision(
 
   private boolean differs(AdministrationReply answer) {
     return answer.getVotersCount() > 0
-        && !ReplicaAddresses.of(answer.getVotersList()).equals(peers);
+        && !MetaReplicaAddresses.of(answer.getVotersList()).equals(peers);
   }
 
   private String lostDisk() {
@@ -154,7 +154,7 @@ public record BootstrapDecision(
         + own.id()
         + " is known in its cluster with another disk: if that one is lost, start with --rejoin,"
         + " or remove the replica ("
-        + Program.command("meta", "remove", own.id(), "--meta", others())
+        + CommandHints.command("meta", "remove", own.id(), "--meta", others())
         + ") and add it under a new number; it cannot go on with an empty one, as votes"
         + " and entries may have been on the lost disk alone";
   }
@@ -200,7 +200,7 @@ public record BootstrapDecision(
   }
 
   private Conclusion enter(AdministrationReply member) {
-    ReplicaAddresses voters = ReplicaAddresses.of(member.getVotersList());
+    MetaReplicaAddresses voters = MetaReplicaAddresses.of(member.getVotersList());
     var known = voters.addresses().get(own.id());
     if (known == null) { // it does not vote until the leader adds it
       return Conclusion.member(own.in(member.getClusterId(), List.of()));
@@ -242,7 +242,7 @@ public record BootstrapDecision(
     return Conclusion.member(own.in(UUID.randomUUID().toString(), entries(peers)));
   }
 
-  private static List<String> entries(ReplicaAddresses peers) {
+  private static List<String> entries(MetaReplicaAddresses peers) {
     return List.of(peers.text().split(",", -1));
   }
 }

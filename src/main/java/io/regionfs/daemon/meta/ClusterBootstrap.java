@@ -4,8 +4,8 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.client.ServiceProbe;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.admin.ReplicaCalls;
-import io.regionfs.daemon.state.ReplicaIdentity;
+import io.regionfs.daemon.admin.MetaReplicaClient;
+import io.regionfs.daemon.state.MetaReplicaIdentity;
 import io.regionfs.metadata.ClusterVersion;
 import io.regionfs.net.rpc.RpcClient;
 import io.regionfs.net.rpc.RpcException;
@@ -63,7 +63,7 @@ public final class ClusterBootstrap implements RpcHandler {
    *     {@link #state}
    * @throws CommandException if the replica must not take part
    */
-  public @Nullable ReplicaIdentity attempt() throws InterruptedException {
+  public @Nullable MetaReplicaIdentity attempt() throws InterruptedException {
     Map<Integer, AdministrationReply> answers = ask();
     String older = refusalOfOlder(answers);
     if (!older.isEmpty()) {
@@ -109,11 +109,11 @@ public final class ClusterBootstrap implements RpcHandler {
    * Asks until the replica is a member. This continues after a refusal, because the mistake may be
    * another replica's and be corrected.
    */
-  public ReplicaIdentity await() throws InterruptedException {
+  public MetaReplicaIdentity await() throws InterruptedException {
     while (true) {
       TimeUnit.MILLISECONDS.sleep(PAUSE_MILLIS);
       try {
-        ReplicaIdentity member = attempt();
+        MetaReplicaIdentity member = attempt();
         if (member != null) {
           return member;
         }
@@ -123,8 +123,8 @@ public final class ClusterBootstrap implements RpcHandler {
     }
   }
 
-  /** Whether the member's number is a proposal, for {@link ReplicaRegistration#claimNumber}. */
-  public boolean needsNewNumber(ReplicaIdentity member) {
+  /** Whether the member's number is a proposal, for {@link MetaReplicaRegistration#claimNumber}. */
+  public boolean needsNewNumber(MetaReplicaIdentity member) {
     return member.id() != introduction.own().id();
   }
 
@@ -168,7 +168,8 @@ public final class ClusterBootstrap implements RpcHandler {
         || answers.containsKey(leader)) {
       return;
     }
-    InetSocketAddress address = ReplicaAddresses.of(answer.getVotersList()).addresses().get(leader);
+    InetSocketAddress address =
+        MetaReplicaAddresses.of(answer.getVotersList()).addresses().get(leader);
     if (address != null && !introduction.peers().addresses().containsValue(address)) {
       try (RpcClient client = connector.apply(address)) {
         ask(leader, client, answers);
@@ -192,8 +193,8 @@ public final class ClusterBootstrap implements RpcHandler {
   }
 
   private Request hello() {
-    ReplicaIdentity own = introduction.own();
-    return ReplicaCalls.request(
+    MetaReplicaIdentity own = introduction.own();
+    return MetaReplicaClient.request(
         Administration.newBuilder()
             .setHello(
                 Hello.newBuilder()

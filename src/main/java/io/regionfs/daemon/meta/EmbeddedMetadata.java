@@ -4,12 +4,12 @@ import com.google.errorprone.annotations.MustBeClosed;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
 import io.regionfs.client.Addresses;
-import io.regionfs.client.Lifetimes;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.client.ResourceCloser;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.daemon.state.Discarding;
 import io.regionfs.daemon.state.KeptFiles;
+import io.regionfs.daemon.state.MetaReplicaIdentity;
 import io.regionfs.daemon.state.NodeState;
-import io.regionfs.daemon.state.ReplicaIdentity;
 import io.regionfs.metadata.server.MetadataOptions;
 import io.regionfs.net.rpc.RpcClient;
 import io.regionfs.net.rpc.RpcHandler;
@@ -33,15 +33,15 @@ public final class EmbeddedMetadata implements AutoCloseable {
   private static final int ID = 1;
 
   private final Path stateDirectory;
-  private final Lifetimes lifetimes;
+  private final ResourceCloser closer;
   private final MetadataReplica replica;
   private final RpcClient client;
   private boolean discard;
 
   private EmbeddedMetadata(
-      Path stateDirectory, Lifetimes lifetimes, MetadataReplica replica, RpcClient client) {
+      Path stateDirectory, ResourceCloser closer, MetadataReplica replica, RpcClient client) {
     this.stateDirectory = stateDirectory;
-    this.lifetimes = lifetimes;
+    this.closer = closer;
     this.replica = replica;
     this.client = client;
   }
@@ -62,16 +62,16 @@ public final class EmbeddedMetadata implements AutoCloseable {
       MeterRegistry registry,
       boolean waitsForRoom)
       throws IOException, InterruptedException {
-    Lifetimes lifetimes = new Lifetimes();
+    ResourceCloser closer = new ResourceCloser();
     boolean opened = false;
     try {
       EmbeddedMetadata metadata =
-          start(stateDirectory, address, recalls, registry, waitsForRoom, lifetimes);
+          start(stateDirectory, address, recalls, registry, waitsForRoom, closer);
       opened = true;
       return metadata;
     } finally {
       if (!opened) {
-        lifetimes.close();
+        closer.close();
       }
     }
   }
@@ -83,17 +83,17 @@ public final class EmbeddedMetadata implements AutoCloseable {
       RpcTransport recalls,
       MeterRegistry registry,
       boolean waitsForRoom,
-      Lifetimes lifetimes)
+      ResourceCloser closer)
       throws IOException, InterruptedException {
-    Path directory = Directories.makePrivate(stateDirectory.resolve(KeptFiles.METADATA));
+    Path directory = DefaultDirectories.makePrivate(stateDirectory.resolve(KeptFiles.METADATA));
     String text = Addresses.text(address);
-    ReplicaIdentity identity = ReplicaIdentity.in(directory, ID, text);
+    MetaReplicaIdentity identity = MetaReplicaIdentity.in(directory, ID, text);
     if (identity.clusterId().isEmpty()) {
       identity = identity.in(UUID.randomUUID().toString(), List.of(ID + "=" + text));
       identity.keepWithLog(directory);
     }
     MetadataReplica replica =
-        lifetimes.add(
+        closer.add(
             "metadata service",
             MetadataReplica.open(
                 MetadataReplica.alone(directory, identity.at(text)),
@@ -101,11 +101,11 @@ public final class EmbeddedMetadata implements AutoCloseable {
                 MetadataOptions.DEFAULT_RELEASE_AFTER,
                 recalls,
                 registry));
-    LocalTransport local = lifetimes.add("local calls", new LocalTransport());
-    lifetimes.add("local metadata", local.serve(address, replica));
-    RpcClient client = lifetimes.add("metadata calls", local.client(address));
-    new ReplicaRegistration(identity, List.of(client), waitsForRoom).carryOut();
-    return new EmbeddedMetadata(stateDirectory, lifetimes, replica, client);
+    LocalTransport local = closer.add("local calls", new LocalTransport());
+    closer.add("local metadata", local.serve(address, replica));
+    RpcClient client = closer.add("metadata calls", local.client(address));
+    new MetaReplicaRegistration(identity, List.of(client), waitsForRoom).carryOut();
+    return new EmbeddedMetadata(stateDirectory, closer, replica, client);
   }
 
   /**
@@ -113,8 +113,8 @@ public final class EmbeddedMetadata implements AutoCloseable {
    * find that out, and nobody can reach it. To be called with the state directory locked.
    */
   public static boolean isAlone(Path stateDirectory) throws IOException, InterruptedException {
-    ReplicaIdentity identity =
-        ReplicaIdentity.ofMember(stateDirectory.resolve(KeptFiles.METADATA)).orElseThrow();
+    MetaReplicaIdentity identity =
+        MetaReplicaIdentity.ofMember(stateDirectory.resolve(KeptFiles.METADATA)).orElseThrow();
     long key = NodeState.keyIn(stateDirectory).orElseThrow();
     try (LocalTransport nobody = new LocalTransport();
         EmbeddedMetadata metadata =
@@ -150,7 +150,7 @@ public final class EmbeddedMetadata implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
-    lifetimes.close();
+    closer.close();
     if (discard) {
       Discarding.names(stateDirectory).forEach(left -> LOG.warn("{} stays", left));
     }

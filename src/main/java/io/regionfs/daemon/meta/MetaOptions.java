@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record MetaOptions(
     int id,
-    ReplicaAddresses peers,
+    MetaReplicaAddresses peers,
     boolean joins,
     boolean rejoins,
     InetSocketAddress listen,

@@ -5,15 +5,15 @@ import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.regionfs.base.threads.SystemEnvironment;
 import io.regionfs.client.Addresses;
-import io.regionfs.client.Lifetimes;
-import io.regionfs.daemon.state.ReplicaIdentity;
+import io.regionfs.client.ResourceCloser;
+import io.regionfs.daemon.state.MetaReplicaIdentity;
 import io.regionfs.metadata.server.Administrator;
 import io.regionfs.metadata.server.MetadataOptions;
 import io.regionfs.metadata.server.MetadataService;
 import io.regionfs.metadata.server.raft.LatestSnapshot;
 import io.regionfs.metadata.server.raft.RaftLog;
 import io.regionfs.metadata.server.raft.RaftOptions;
-import io.regionfs.metadata.state.Replica;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.net.rpc.RpcHandler;
 import io.regionfs.net.rpc.RpcResponder;
 import io.regionfs.net.rpc.RpcTransport;
@@ -34,8 +34,8 @@ public final class MetadataReplica implements RpcHandler, AutoCloseable {
    */
   private static final String OLD_MESSAGES = "com.google.protobuf.use_unsafe_pre22_gencode";
 
-  private final Lifetimes lifetimes = new Lifetimes();
-  private final Replica replica = new Replica();
+  private final ResourceCloser closer = new ResourceCloser();
+  private final MetaReplicaState replicaState = new MetaReplicaState();
   private final RaftLog log;
   private final MetadataService service;
   private final Administrator administrator;
@@ -49,16 +49,16 @@ public final class MetadataReplica implements RpcHandler, AutoCloseable {
       MeterRegistry registry)
       throws IOException {
     System.setProperty(OLD_MESSAGES, "");
-    log = lifetimes.add("log", RaftLog.open(options, replica));
-    administrator = new Administrator(replica, log, log);
+    log = closer.add("log", RaftLog.open(options, replicaState));
+    administrator = new Administrator(replicaState, log, log);
     service =
-        lifetimes.add(
+        closer.add(
             "service",
             new MetadataService(
                 SystemEnvironment.ofProcess(),
                 new MetadataOptions(options.clusterId(), name, MetadataOptions.DEFAULT_LEASE)
                     .withReleaseAfter(releaseAfter),
-                replica,
+                replicaState,
                 log,
                 log,
                 recalls,
@@ -100,17 +100,17 @@ public final class MetadataReplica implements RpcHandler, AutoCloseable {
   }
 
   /** The options for a replica of a service with several replicas. */
-  public static RaftOptions options(MetaOptions options, ReplicaIdentity identity) {
+  public static RaftOptions options(MetaOptions options, MetaReplicaIdentity identity) {
     boolean waits = identity.voters().isEmpty();
     Map<Integer, InetSocketAddress> replicas =
         waits
             ? Map.of(identity.id(), options.listen())
-            : ReplicaAddresses.parse(identity.voters()).addresses();
+            : MetaReplicaAddresses.parse(identity.voters()).addresses();
     return RaftOptions.of(
             identity.id(),
             replicas,
             waits ? RaftOptions.Role.JOINER : RaftOptions.Role.FOUNDER,
-            options.stateDirectory().resolve(ReplicaIdentity.LOG),
+            options.stateDirectory().resolve(MetaReplicaIdentity.LOG),
             identity.clusterId())
         .withElectionTimeout(options.electionTimeout())
         .withLeaseReads(options.leaseReads())
@@ -119,12 +119,12 @@ public final class MetadataReplica implements RpcHandler, AutoCloseable {
   }
 
   /** The options for a replica that stays alone. */
-  static RaftOptions alone(Path directory, ReplicaIdentity identity) {
+  static RaftOptions alone(Path directory, MetaReplicaIdentity identity) {
     return RaftOptions.of(
         identity.id(),
         Map.of(identity.id(), Addresses.service(identity.address())),
         RaftOptions.Role.HERMIT,
-        directory.resolve(ReplicaIdentity.LOG),
+        directory.resolve(MetaReplicaIdentity.LOG),
         identity.clusterId());
   }
 
@@ -158,18 +158,18 @@ public final class MetadataReplica implements RpcHandler, AutoCloseable {
 
   /** Whether the cluster knows a host or a running program besides the node with this key. */
   boolean hasMemberBesides(long key) {
-    return replica.read(namespace ->
+    return replicaState.read(namespace ->
         namespace.nodes().all().stream()
             .filter(member -> member.isLiving() || !member.identity().getProgram())
             .anyMatch(member -> member.identity().getKey() != key));
   }
 
   long inodes() {
-    return replica.read(namespace -> namespace.inodes().count());
+    return replicaState.read(namespace -> namespace.inodes().count());
   }
 
   @Override
   public void close() {
-    lifetimes.close();
+    closer.close();
   }
 }

@@ -9,7 +9,7 @@ import io.regionfs.daemon.admin.Deployment;
 import io.regionfs.daemon.admin.HostMessages;
 import io.regionfs.daemon.admin.Locks;
 import io.regionfs.daemon.admin.NodeStatus;
-import io.regionfs.daemon.admin.Persisted;
+import io.regionfs.daemon.admin.PersistStatus;
 import io.regionfs.daemon.monitor.activity.ClusterActivity;
 import io.regionfs.daemon.monitor.activity.ClusterHistory;
 import io.regionfs.metadata.ClusterNode;
@@ -145,11 +145,11 @@ public final class ActivityReport implements AutoCloseable {
         new HotFiles(cluster, peers).of(hosts, hotFiles, groups != null));
   }
 
-  private static Stream<Persisted> persisted(ClusterActivity.Host host) {
+  private static Stream<PersistStatus> persisted(ClusterActivity.Host host) {
     Activity activity = Objects.requireNonNullElse(host.activity(), Activity.getDefaultInstance());
     return activity.getPersistedList().stream()
         .map(one ->
-            new Persisted(
+            new PersistStatus(
                 host.node().name(),
                 one.getPath(),
                 one.getTarget(),

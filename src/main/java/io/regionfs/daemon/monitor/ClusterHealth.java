@@ -4,7 +4,7 @@ import io.regionfs.base.model.FileHealth;
 import io.regionfs.daemon.admin.ActivityReply;
 import io.regionfs.daemon.admin.CacheUse;
 import io.regionfs.daemon.admin.NodeStatus;
-import io.regionfs.daemon.admin.Persisted;
+import io.regionfs.daemon.admin.PersistStatus;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -19,7 +19,7 @@ public record ClusterHealth(
     List<NodeStatus.Trouble> troubles,
     @Nullable HurtFiles files,
     List<CacheUse> caches,
-    List<Persisted> persisted,
+    List<PersistStatus> persisted,
     List<ActivityReply.FileUse> hotFiles) {
   /** The names under which reports and metrics count hurt files. */
   static final Map<String, FileHealth> COUNTED =

@@ -2,7 +2,7 @@ package io.regionfs.daemon.monitor;
 
 import io.regionfs.base.model.FsException;
 import io.regionfs.daemon.admin.CacheUse;
-import io.regionfs.daemon.admin.Persisted;
+import io.regionfs.daemon.admin.PersistStatus;
 import java.nio.charset.StandardCharsets;
 import java.util.Objects;
 import java.util.Set;
@@ -42,7 +42,7 @@ public final class DirectoryLabels {
       visible =
           Stream.concat(
                   health.caches().stream().map(CacheUse::directory).filter(Objects::nonNull),
-                  health.persisted().stream().map(Persisted::directory))
+                  health.persisted().stream().map(PersistStatus::directory))
               .filter(visibility.get())
               .collect(Collectors.toUnmodifiableSet());
     } catch (FsException e) {

@@ -5,7 +5,7 @@ import io.regionfs.memory.store.LentMemoryOptions;
 import io.regionfs.net.verbs.DeviceLimits;
 import io.regionfs.net.verbs.Fabric;
 import io.regionfs.net.verbs.FabricListener;
-import io.regionfs.net.verbs.device.MemoryLock;
+import io.regionfs.net.verbs.device.MemlockLimit;
 import io.regionfs.net.verbs.lanes.LanedFabric;
 import java.io.IOException;
 import java.util.List;
@@ -67,7 +67,7 @@ public record FabricReport(
 
   private static String memoryLock() {
     try {
-      return MemoryLock.ofThisProcess().text();
+      return MemlockLimit.ofThisProcess().text();
     } catch (IOException e) {
       return "unknown: " + e.getMessage();
     }

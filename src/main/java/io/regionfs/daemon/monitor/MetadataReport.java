@@ -3,8 +3,8 @@ package io.regionfs.daemon.monitor;
 import io.regionfs.base.model.FsException;
 import io.regionfs.client.Addresses;
 import io.regionfs.daemon.admin.HostMessages;
+import io.regionfs.daemon.admin.MetaReplicaClient;
 import io.regionfs.daemon.admin.NodeStatus;
-import io.regionfs.daemon.admin.ReplicaCalls;
 import io.regionfs.metadata.ClusterVersion;
 import io.regionfs.metadata.Metadata;
 import io.regionfs.net.rpc.RpcTransport;
@@ -115,14 +115,14 @@ public final class MetadataReport {
   private record ReplicaStates(long term, List<NodeStatus.Replica> list, String trouble) {}
 
   private ReplicaStates replicas() {
-    List<ReplicaCalls.Answer> answers;
-    try (ReplicaCalls replicas = new ReplicaCalls(transport, addresses.get())) {
+    List<MetaReplicaClient.Answer> answers;
+    try (MetaReplicaClient replicas = new MetaReplicaClient(transport, addresses.get())) {
       answers = replicas.status();
     }
     List<NodeStatus.Replica> list = new ArrayList<>();
     List<String> trouble = new ArrayList<>();
     long term = 0;
-    for (ReplicaCalls.Answer answer : answers) {
+    for (MetaReplicaClient.Answer answer : answers) {
       AdministrationReply reply = answer.reply();
       list.add(
           new NodeStatus.Replica(

@@ -5,7 +5,7 @@ import io.prometheus.metrics.model.snapshots.GaugeSnapshot;
 import io.prometheus.metrics.model.snapshots.GaugeSnapshot.GaugeDataPointSnapshot;
 import io.prometheus.metrics.model.snapshots.Labels;
 import io.prometheus.metrics.model.snapshots.MetricSnapshots;
-import io.regionfs.daemon.admin.Persisted;
+import io.regionfs.daemon.admin.PersistStatus;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -21,7 +21,7 @@ record PersistMetrics(Supplier<ClusterHealth> health, DirectoryLabels directorie
     implements MultiCollector {
   @Override
   public MetricSnapshots collect() {
-    List<Persisted> all = health.get().persisted();
+    List<PersistStatus> all = health.get().persisted();
     return MetricSnapshots.of(
         gauge(
             "failing",
@@ -34,7 +34,9 @@ record PersistMetrics(Supplier<ClusterHealth> health, DirectoryLabels directorie
   }
 
   private Map<String, Double> byDirectory(
-      List<Persisted> all, ToDoubleFunction<Persisted> value, BinaryOperator<Double> worse) {
+      List<PersistStatus> all,
+      ToDoubleFunction<PersistStatus> value,
+      BinaryOperator<Double> worse) {
     Map<String, Double> values = new TreeMap<>();
     all.forEach(
         one -> values.merge(directories.of(one.directory()), value.applyAsDouble(one), worse));

@@ -1,9 +1,9 @@
 package io.regionfs.daemon.monitor;
 
 import com.google.protobuf.ByteString;
-import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.CountFormat;
 import io.regionfs.base.model.FileHealth;
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.daemon.admin.Deployment;
 import io.regionfs.daemon.admin.NodeStatus;
 import io.regionfs.daemon.admin.NodeStatus.Trouble;
@@ -98,7 +98,7 @@ public record Troubles(Deployment deployment) {
     return Trouble.of(
         "",
         LOST_STORES
-            + Counts.files(files.getCount())
+            + CountFormat.files(files.getCount())
             + (paths.isEmpty() ? "" : some + String.join(", ", paths)),
         Remedy.of(
             "make room, and write each file anew or remove it; 'sync FILE' accepts one as it is"));
@@ -143,9 +143,9 @@ public record Troubles(Deployment deployment) {
           Trouble.of(
               name,
               "has used "
-                  + Sizes.format(activity.getUsedBytes())
+                  + SizeFormat.format(activity.getUsedBytes())
                   + " of "
-                  + Sizes.format(activity.getLentBytes())
+                  + SizeFormat.format(activity.getLentBytes())
                   + " of its memory",
               deployment.addMemory(name),
               new Remedy("to move files to hosts with more room", deployment.command("balance"))));
@@ -197,7 +197,7 @@ public record Troubles(Deployment deployment) {
           Trouble.of(
               name,
               (host.alive() ? "does not answer: " : "is down: ")
-                  + Counts.files(away)
+                  + CountFormat.files(away)
                   + " cannot be read",
               comeback,
               new Remedy(
@@ -224,7 +224,7 @@ public record Troubles(Deployment deployment) {
       found.add(
           Trouble.of(
               name,
-              "has lost the bytes of " + Counts.files(lost),
+              "has lost the bytes of " + CountFormat.files(lost),
               new Remedy(
                   "remove them, and restore them from a backup; to list them",
                   deployment.command("find", "--lost")),
@@ -237,7 +237,7 @@ public record Troubles(Deployment deployment) {
       found.add(
           Trouble.of(
               name,
-              "has " + Counts.files(degraded) + " with fewer copies than asked for",
+              "has " + CountFormat.files(degraded) + " with fewer copies than asked for",
               Remedy.of(
                   "stop no host until the copies are made; if the number stays, no other host has room,"
                       + " or programs have the files open by passthrough")));

@@ -117,7 +117,7 @@ public record MountFlags(
     boolean volumes = false;
     RootAttributes root = RootAttributes.NONE;
     Set<String> kernel = new LinkedHashSet<>();
-    for (String option : MountWords.split(options)) {
+    for (String option : GenericMountOptions.split(options)) {
       String name = option.split("=", 2)[0].replace('-', '_');
       if (name.equals("allow_other")) {
         allowOther = isOn(name, option);
@@ -131,9 +131,9 @@ public record MountFlags(
         // What write(2) has written is in the memory of the file's home in any case.
         dirsync = isOn(name, option);
       } else if (option.startsWith("squash=")) {
-        squash = Squash.parse(MountWords.value(option));
+        squash = Squash.parse(GenericMountOptions.value(option));
       } else if (option.startsWith(REPLICAS)) {
-        replicas = UserInput.replicas(MountWords.value(option));
+        replicas = UserInput.replicas(GenericMountOptions.value(option));
       } else if (name.equals("restart") || name.equals("norestart")) {
         restart = name.equals("restart") == isOn(name, option);
       } else if (name.equals("volumes")) {
@@ -144,33 +144,33 @@ public record MountFlags(
         soft = !isOn(name, option);
         timeout = soft ? timeout : null;
       } else if (option.startsWith("mode=")) {
-        root = root.withMode(MountWords.value(option));
+        root = root.withMode(GenericMountOptions.value(option));
       } else if (option.startsWith("uid=")) {
-        root = root.withOwner(MountWords.value(option));
+        root = root.withOwner(GenericMountOptions.value(option));
       } else if (option.startsWith("gid=")) {
-        root = root.withGroup(MountWords.value(option));
+        root = root.withGroup(GenericMountOptions.value(option));
       } else if (option.startsWith("timeout=")) {
-        timeout = seconds(MountWords.value(option));
+        timeout = seconds(GenericMountOptions.value(option));
       } else if (option.startsWith("transport=")) {
-        transport = Transport.parse(MountWords.value(option));
+        transport = Transport.parse(GenericMountOptions.value(option));
       } else if (name.equals("passthrough") || name.equals("nopassthrough")) {
         passThrough = name.equals("passthrough") == isOn(name, option);
       } else if (name.equals("cache") || name.equals(NO_CACHE)) {
         cache = name.equals("cache") == isOn(name, option);
       } else if (option.startsWith("coherent=")) {
-        coherence = Coherence.parse(MountWords.value(option));
+        coherence = Coherence.parse(GenericMountOptions.value(option));
       } else if (option.startsWith("twins=")) {
-        twinBytes = twinBytes(MountWords.value(option));
+        twinBytes = twinBytes(GenericMountOptions.value(option));
       } else if (option.startsWith("lifetime=")) {
-        lifetime = Lifetime.parse(MountWords.value(option));
+        lifetime = Lifetime.parse(GenericMountOptions.value(option));
       } else if (KERNEL.containsKey(option)) {
         kernel.remove(KERNEL.get(option));
         kernel.add(option);
       } else if (option.startsWith(SOURCE)) {
         kernel.removeIf(word -> word.startsWith(SOURCE));
-        kernel.add(SOURCE + MountWords.value(option));
-      } else if (!MountWords.hasNoEffect(option)) {
-        MountWords.refuseImpossible(option);
+        kernel.add(SOURCE + GenericMountOptions.value(option));
+      } else if (!GenericMountOptions.hasNoEffect(option)) {
+        GenericMountOptions.refuseImpossible(option);
         throw new UnknownMountOptionException(option);
       }
     }
@@ -198,7 +198,7 @@ public record MountFlags(
 
   /** A switch is on if it stands alone, or else as its value says. */
   private static boolean isOn(String name, String option) {
-    return option.indexOf('=') < 0 || UserInput.isOn(name, MountWords.value(option));
+    return option.indexOf('=') < 0 || UserInput.isOn(name, GenericMountOptions.value(option));
   }
 
   private static long twinBytes(String text) {
@@ -256,7 +256,8 @@ public record MountFlags(
   public String text() {
     Set<String> words = new LinkedHashSet<>();
     for (String word : kernel) {
-      words.add(word.startsWith(SOURCE) ? SOURCE + '"' + MountWords.value(word) + '"' : word);
+      words.add(
+          word.startsWith(SOURCE) ? SOURCE + '"' + GenericMountOptions.value(word) + '"' : word);
     }
     words.addAll(root.words());
     if (allowOther) {

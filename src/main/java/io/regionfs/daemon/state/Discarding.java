@@ -1,7 +1,7 @@
 package io.regionfs.daemon.state;
 
 import io.regionfs.base.posix.LibC;
-import io.regionfs.client.Lifetimes;
+import io.regionfs.client.ResourceCloser;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.metadata.server.raft.LogDirectory;
 import java.io.IOException;
@@ -55,7 +55,8 @@ public final class Discarding {
       discarding.run(memory);
     } catch (IOException e) {
       throw new CommandException(
-          "cannot remove all that " + stateDirectory + " keeps: " + Directories.explain(e), e);
+          "cannot remove all that " + stateDirectory + " keeps: " + DefaultDirectories.explain(e),
+          e);
     }
     return new Outcome(
         discarding.freed.isEmpty()
@@ -69,7 +70,7 @@ public final class Discarding {
     if (memory != null) {
       places.add(memory);
     }
-    places.add(new Directories(LibC.INSTANCE.getuid(), System.getenv()).memory(state));
+    places.add(new DefaultDirectories(LibC.INSTANCE.getuid(), System.getenv()).memory(state));
     if (!isOfNode()) {
       if (places.stream().noneMatch(Files::isDirectory)) {
         throw new CommandException(
@@ -80,7 +81,7 @@ public final class Discarding {
       free(places); // the state is lost, but only a node uses directories of these names
       return;
     }
-    Lifetimes held = new Lifetimes();
+    ResourceCloser held = new ResourceCloser();
     try (held) {
       held.add("state lock", lock());
       KeptFiles.in(state).ifPresent(kept -> places.add(kept.memory()));
@@ -93,12 +94,12 @@ public final class Discarding {
         freed.add("the metadata in " + state.resolve(KeptFiles.METADATA));
         left.addAll(names(state));
       }
-      Path copy = Checkpointer.discard(state, identity);
+      Path copy = MemoryImageStore.discard(state, identity);
       if (copy != null) {
         freed.add("their copy in " + copy);
       }
       KeptFiles.forgetNote(state);
-      Files.deleteIfExists(state.resolve(ReplicaNote.FILE));
+      Files.deleteIfExists(state.resolve(MetaReplicasNote.FILE));
       Files.deleteIfExists(state.resolve(SecretNote.FILE));
       new PageLink(state).forget();
       if (identity == null) {
@@ -120,7 +121,7 @@ public final class Discarding {
    */
   private boolean isOfNode() {
     return Files.exists(state.resolve(KeptFiles.NOTE))
-        || Files.exists(state.resolve(KeptFiles.METADATA).resolve(ReplicaIdentity.FILE))
+        || Files.exists(state.resolve(KeptFiles.METADATA).resolve(MetaReplicaIdentity.FILE))
         || (Files.exists(state.resolve(Identity.FILE))
             && (identity() != null || StateLock.isIn(state)));
   }
@@ -172,8 +173,8 @@ public final class Discarding {
     Path givenUp = directory.resolve(GIVEN_UP);
     boolean own =
         Files.exists(givenUp)
-            || Files.exists(directory.resolve(ReplicaIdentity.FILE))
-            || LogDirectory.holdsState(directory.resolve(ReplicaIdentity.LOG));
+            || Files.exists(directory.resolve(MetaReplicaIdentity.FILE))
+            || LogDirectory.holdsState(directory.resolve(MetaReplicaIdentity.LOG));
     if (!own) {
       return KnownFiles.deleteIfEmpty(directory) ? List.of() : List.of(directory);
     }
@@ -188,7 +189,7 @@ public final class Discarding {
   }
 
   private static boolean isOfNames(Path relative) {
-    Path log = Path.of(ReplicaIdentity.LOG);
+    Path log = Path.of(MetaReplicaIdentity.LOG);
     return relative.toString().matches("replica\\.properties(\\.new)?")
         || relative.equals(log)
         || (relative.startsWith(log) && LogDirectory.isOwn(log.relativize(relative)));

@@ -19,7 +19,8 @@ record HomeClaim(Path first, String host) {
   static HomeClaim ofThisHost(Path first) {
     try {
       return new HomeClaim(
-          first, Directories.nameOf(Path.of("/" + Addresses.hostName())).replace("%2d", "-"));
+          first,
+          DefaultDirectories.nameOf(Path.of("/" + Addresses.hostName())).replace("%2d", "-"));
     } catch (IOException e) {
       throw new CommandException("cannot read this host's name: give --state-dir", e);
     }

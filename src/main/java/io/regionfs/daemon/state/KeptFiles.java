@@ -1,7 +1,7 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.base.model.Counts;
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.SizeFormat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -72,6 +72,11 @@ public record KeptFiles(long inodes, long bytes, Path memory) {
 
   /** Describes the files, for display. */
   public String text() {
-    return "kept " + Counts.files(inodes) + ", " + Sizes.format(bytes) + " of memory in " + memory;
+    return "kept "
+        + CountFormat.files(inodes)
+        + ", "
+        + SizeFormat.format(bytes)
+        + " of memory in "
+        + memory;
   }
 }

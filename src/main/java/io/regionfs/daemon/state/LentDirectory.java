@@ -1,7 +1,7 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.base.model.Sizes;
-import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.model.SizeFormat;
+import io.regionfs.base.posix.ShellQuoting;
 import io.regionfs.base.posix.memory.SpareMemory;
 import io.regionfs.base.posix.mounts.HugePages;
 import io.regionfs.base.restart.MountRecords;
@@ -79,7 +79,7 @@ public final class LentDirectory implements AutoCloseable {
       throws IOException {
     Path base = base(node);
     checkPlace(node);
-    Directories.makePrivate(base, "give --memory-dir on another tmpfs");
+    DefaultDirectories.makePrivate(base, "give --memory-dir on another tmpfs");
     boolean prepared = false;
     try {
       LentDirectory directory = prepare(node, base, clusterId, state, running, device);
@@ -101,7 +101,7 @@ public final class LentDirectory implements AutoCloseable {
           "memory directory "
               + node.memoryDirectory()
               + " does not exist: give another --memory-dir, or "
-              + ShellWords.command("mkdir", node.memoryDirectory())
+              + ShellQuoting.command("mkdir", node.memoryDirectory())
               + " on a tmpfs");
     }
     if (Files.getFileStore(node.memoryDirectory()).type().equals("hugetlbfs")) {
@@ -192,7 +192,7 @@ public final class LentDirectory implements AutoCloseable {
     return options.budgetBytes() <= most
         ? ""
         : "files could fill /dev/shm (%s), which programs such as PyTorch's DataLoader need too: give --memory %dM or less, or --memory-dir on another tmpfs"
-            .formatted(Sizes.format(size), most >> 20);
+            .formatted(SizeFormat.format(size), most >> 20);
   }
 
   /** Empty if the directory is in memory. */
@@ -209,7 +209,7 @@ public final class LentDirectory implements AutoCloseable {
 
   /** The directory of this node. */
   public static Path base(NodeOptions node) {
-    return Directories.ofThisProcess().memory(node.memoryDirectory(), node.stateDirectory());
+    return DefaultDirectories.ofThisProcess().memory(node.memoryDirectory(), node.stateDirectory());
   }
 
   public Path base() {

@@ -1,8 +1,8 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.CountFormat;
 import io.regionfs.base.posix.mounts.OwnTmpfs;
-import io.regionfs.memory.Slot;
+import io.regionfs.memory.SlotLayout;
 import io.regionfs.memory.store.files.MemoryDirectory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -53,7 +53,7 @@ final class LentFiles {
       throw new IOException(
           slots
               + " is missing, the list of the "
-              + Counts.files(files)
+              + CountFormat.files(files)
               + " beside it: restore it; "
               + giveUp);
     }
@@ -113,9 +113,9 @@ final class LentFiles {
     try (FileChannel channel = FileChannel.open(slots)) {
       while (channel.read(buffer.clear()) > 0) {
         buffer.flip();
-        for (int at = 0; at + Slot.BYTES <= buffer.limit(); at += Slot.BYTES) {
-          if (buffer.getLong(at + Slot.INODE) != 0) {
-            bytes += buffer.getLong(at + Slot.ALLOCATED);
+        for (int at = 0; at + SlotLayout.BYTES <= buffer.limit(); at += SlotLayout.BYTES) {
+          if (buffer.getLong(at + SlotLayout.INODE) != 0) {
+            bytes += buffer.getLong(at + SlotLayout.ALLOCATED);
           }
         }
       }

@@ -1,7 +1,7 @@
 package io.regionfs.daemon.state;
 
 import io.regionfs.base.model.UserInput;
-import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.ShellQuoting;
 import io.regionfs.base.posix.Users;
 import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.daemon.options.NodeOptions;
@@ -64,7 +64,7 @@ public record LogoutCleanup(Path root, int uid) {
     return "systemd-logind deletes this user's files in "
         + directory
         + " at the last logout, and so the bytes that this host lends: run "
-        + ShellWords.command("loginctl", "enable-linger", user)
+        + ShellQuoting.command("loginctl", "enable-linger", user)
         + (shared ? ", set RemoveIPC=no in /etc/systemd/logind.conf," : "")
         + " or give --memory-dir on another tmpfs";
   }

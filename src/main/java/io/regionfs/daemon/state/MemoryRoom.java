@@ -1,6 +1,6 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.base.posix.memory.MemoryGroup;
 import io.regionfs.base.posix.memory.MemoryInfo;
 import io.regionfs.daemon.admin.CommandException;
@@ -85,11 +85,11 @@ record MemoryRoom(long bytes, long sureBytes, boolean ofGroup, String reason, St
               "memory cgroup "
                   + group.path()
                   + " has "
-                  + Sizes.format(group.limitBytes())
+                  + SizeFormat.format(group.limitBytes())
                   + ", of which "
-                  + Sizes.format(Math.max(0, group.usedBytes() - passing - resident))
+                  + SizeFormat.format(Math.max(0, group.usedBytes() - passing - resident))
                   + " are in use by others, and the mount's process needs "
-                  + Sizes.format(busy),
+                  + SizeFormat.format(busy),
               group.cure(System.getenv())));
     }
     return rooms.stream().min(Comparator.comparingLong(MemoryRoom::bytes)).orElseThrow();
@@ -109,8 +109,8 @@ record MemoryRoom(long bytes, long sureBytes, boolean ofGroup, String reason, St
         Math.max(0, all - lent),
         false,
         "this machine has "
-            + Sizes.format(all)
-            + (lent == 0 ? "" : ", of which other mounts lend " + Sizes.format(lent)),
+            + SizeFormat.format(all)
+            + (lent == 0 ? "" : ", of which other mounts lend " + SizeFormat.format(lent)),
         lent == 0 ? "give it more" : "unmount others");
   }
 
@@ -157,7 +157,7 @@ record MemoryRoom(long bytes, long sureBytes, boolean ofGroup, String reason, St
     if (wantedBytes <= sureBytes) {
       return new Budget(wantedBytes, "");
     }
-    String wanted = "--memory " + Sizes.format(wantedBytes);
+    String wanted = "--memory " + SizeFormat.format(wantedBytes);
     if (heldBytes > 0 || (wantedBytes <= bytes && sureBytes >= LEAST && ofGroup)) {
       long lent = Math.min(wantedBytes, Math.max(sureBytes, heldBytes));
       return new Budget(lent, less(lent, " instead of " + wanted));
@@ -171,6 +171,6 @@ record MemoryRoom(long bytes, long sureBytes, boolean ofGroup, String reason, St
   }
 
   private String less(long lent, String instead) {
-    return "lends " + Sizes.format(lent) + instead + ", as " + reason + " (" + cure + ")";
+    return "lends " + SizeFormat.format(lent) + instead + ", as " + reason + " (" + cure + ")";
   }
 }

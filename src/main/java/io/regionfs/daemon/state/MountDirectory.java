@@ -1,6 +1,6 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.ShellQuoting;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.daemon.admin.CommandException;
 import java.io.IOException;
@@ -35,7 +35,7 @@ public final class MountDirectory {
               + " does not exist, nor does "
               + parent
               + ": "
-              + ShellWords.command("mkdir", "-p", path));
+              + ShellQuoting.command("mkdir", "-p", path));
     }
     try {
       if (parent != null) {
@@ -63,7 +63,7 @@ public final class MountDirectory {
         "cannot make directory "
             + path
             + ": "
-            + Directories.reason(cause)
+            + DefaultDirectories.reason(cause)
             + ": name one that this user can write to",
         cause);
   }

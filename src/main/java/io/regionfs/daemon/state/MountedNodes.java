@@ -74,7 +74,7 @@ public record MountedNodes(RunningMounts running) {
     List<RunningMounts.Entry> nodes = new ArrayList<>();
     running.all().forEach(node -> at(node.mountPoint()).ifPresent(nodes::add));
     // Root's directory never moves, and its host may have the mounts of many containers.
-    if (Directories.ofThisProcess().hasChosenRuntime()
+    if (DefaultDirectories.ofThisProcess().hasChosenRuntime()
         || (Processes.ownUser() == 0 && !nodes.isEmpty())) {
       return nodes;
     }

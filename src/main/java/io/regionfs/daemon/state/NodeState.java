@@ -1,8 +1,8 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.ShellQuoting;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.admin.Program;
+import io.regionfs.daemon.admin.CommandHints;
 import io.regionfs.daemon.options.NodeOptions;
 import io.regionfs.proto.ProcessSite;
 import java.io.IOException;
@@ -37,7 +37,7 @@ public final class NodeState {
     Path directory = options.stateDirectory();
     String giveUp =
         "to give up this mount's files: "
-            + Program.command(
+            + CommandHints.command(
                 "umount", "--discard", options.mountPoint(), "--state-dir", directory);
     Discarding.finish(directory);
     Identity found = Identity.find(directory, "restore it; " + giveUp);
@@ -54,7 +54,7 @@ public final class NodeState {
 
   private void checkNames(boolean wanted, Path memory) throws IOException {
     Path names = directory.resolve(KeptFiles.METADATA);
-    boolean there = Files.exists(names.resolve(ReplicaIdentity.FILE));
+    boolean there = Files.exists(names.resolve(MetaReplicaIdentity.FILE));
     if (isNew && there) {
       throw missing(directory.resolve(Identity.FILE), "this mount's identity", names.toString());
     }
@@ -102,7 +102,7 @@ public final class NodeState {
               + ", not in "
               + memory
               + ": give "
-              + ShellWords.command("--memory-dir", String.valueOf(before.getParent()))
+              + ShellQuoting.command("--memory-dir", String.valueOf(before.getParent()))
               + "; "
               + giveUp);
     }
@@ -133,7 +133,7 @@ public final class NodeState {
   public static boolean hasCluster(Path directory) throws IOException {
     Identity found = Identity.find(directory, "restore it");
     return (found != null && !found.cluster().isEmpty())
-        || ReplicaIdentity.ofMember(directory.resolve(KeptFiles.METADATA)).isPresent();
+        || MetaReplicaIdentity.ofMember(directory.resolve(KeptFiles.METADATA)).isPresent();
   }
 
   /**

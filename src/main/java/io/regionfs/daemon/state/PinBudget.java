@@ -3,8 +3,8 @@ package io.regionfs.daemon.state;
 import io.regionfs.base.posix.KernelPage;
 import io.regionfs.memory.store.keys.MappingBudget;
 import io.regionfs.net.verbs.DeviceLimits;
-import io.regionfs.net.verbs.LockedMemory;
-import io.regionfs.net.verbs.device.MemoryLock;
+import io.regionfs.net.verbs.MemlockBudget;
+import io.regionfs.net.verbs.device.MemlockLimit;
 import io.regionfs.net.verbs.disni.FabricRequest;
 import io.regionfs.net.verbs.disni.Pinning;
 import java.io.IOException;
@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * How much of the lent memory may be registered with the device at a time. This is its share of the
- * {@link LockedMemory}, and half of the device's memory regions.
+ * {@link MemlockBudget}, and half of the device's memory regions.
  *
  * @param registrations the most pieces that may be registered
  */
@@ -31,21 +31,22 @@ record PinBudget(long bytes, int registrations) {
         lentBytes,
         device,
         fabric.pinning(),
-        MemoryLock.ofThisProcess().sharedBy(fabric.lanes().links()));
+        MemlockLimit.ofThisProcess().sharedBy(fabric.lanes().links()));
   }
 
   /**
    * @param device null: the software device, which does not lock memory
    */
   static PinBudget of(
-      long lentBytes, @Nullable DeviceLimits device, Pinning pinning, MemoryLock lock) {
+      long lentBytes, @Nullable DeviceLimits device, Pinning pinning, MemlockLimit lock) {
     long wanted =
         Math.max(KEYS_PER_BYTE * Math.min(lentBytes, Long.MAX_VALUE / KEYS_PER_BYTE), LEAST_BYTES);
     if (device == null) {
       return new PinBudget(wanted, MappingBudget.OF_PROCESS.softKeys());
     }
     boolean locks = !pinning.pagesOnDemand(device, lock);
-    long lockable = locks ? new LockedMemory(lock.lockableBytes()).exposureBytes() : Long.MAX_VALUE;
+    long lockable =
+        locks ? new MemlockBudget(lock.lockableBytes()).exposureBytes() : Long.MAX_VALUE;
     long registrations =
         Math.min(MappingBudget.OF_PROCESS.deviceKeys(), device.registrations() / 2);
     return new PinBudget(

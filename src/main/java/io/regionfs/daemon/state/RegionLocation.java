@@ -40,7 +40,7 @@ record RegionLocation(Path files, String refusal) {
     if (base == null || !isOnTmpfs(base)) {
       return new RegionLocation(directory, "the memory directory is no tmpfs");
     }
-    Directories.makePrivate(directory);
+    DefaultDirectories.makePrivate(directory);
     if (!OwnTmpfs.mount(own, budgetBytes, hugePages)) {
       return new RegionLocation(directory, "it takes permission to mount (CAP_SYS_ADMIN)");
     }

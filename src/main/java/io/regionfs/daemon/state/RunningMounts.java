@@ -43,12 +43,13 @@ public final class RunningMounts {
   }
 
   public static RunningMounts ofThisUser() {
-    return new RunningMounts(Directories.ofThisProcess().runtimes());
+    return new RunningMounts(DefaultDirectories.ofThisProcess().runtimes());
   }
 
   /** The same for a process that writes files there. */
   public static RunningMounts forNode() {
-    Directories.makePrivate(Directories.ofThisProcess().runtime(), "set REGIONFS_RUNTIME_DIR");
+    DefaultDirectories.makePrivate(
+        DefaultDirectories.ofThisProcess().runtime(), "set REGIONFS_RUNTIME_DIR");
     return ofThisUser();
   }
 
@@ -103,11 +104,11 @@ public final class RunningMounts {
 
   /** The file of the {@link io.regionfs.base.restart.WatchdogNote} of this mount point. */
   public Path watchdogNote(Path mountPoint) {
-    return resolve(Directories.nameOf(mountPoint) + ".holder");
+    return resolve(DefaultDirectories.nameOf(mountPoint) + ".holder");
   }
 
   private Path file(Path mountPoint) {
-    return resolve(Directories.nameOf(mountPoint) + ".properties");
+    return resolve(DefaultDirectories.nameOf(mountPoint) + ".properties");
   }
 
   public void add(Entry entry) throws IOException {
@@ -166,7 +167,8 @@ public final class RunningMounts {
     } catch (NoSuchFileException e) {
       return List.of();
     } catch (IOException e) {
-      throw new CommandException("cannot read " + directory + ": " + Directories.reason(e), e);
+      throw new CommandException(
+          "cannot read " + directory + ": " + DefaultDirectories.reason(e), e);
     }
 
     return List.copyOf(entries);

@@ -63,15 +63,15 @@ public final class StateLock implements AutoCloseable {
         throw new CommandException(file + " is not RegionFS's: give another --state-dir");
       }
       // This is the first write of a replica, and of a node that has the metadata service.
-      LogDirectory.makeRoomToStart(stateDirectory.resolve(ReplicaIdentity.LOG));
+      LogDirectory.makeRoomToStart(stateDirectory.resolve(MetaReplicaIdentity.LOG));
       LogDirectory.makeRoomToStart(
-          stateDirectory.resolve(KeptFiles.METADATA).resolve(ReplicaIdentity.LOG));
+          stateDirectory.resolve(KeptFiles.METADATA).resolve(MetaReplicaIdentity.LOG));
       channel.truncate(0);
       byte[] pid = Long.toString(named).getBytes(StandardCharsets.US_ASCII);
       channel.write(ByteBuffer.wrap(pid), 0);
       return new StateLock(channel);
     } catch (IOException e) {
-      throw new CommandException("cannot lock " + file + ": " + Directories.reason(e), e);
+      throw new CommandException("cannot lock " + file + ": " + DefaultDirectories.reason(e), e);
     }
   }
 

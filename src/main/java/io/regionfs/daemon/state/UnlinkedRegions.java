@@ -1,6 +1,6 @@
 package io.regionfs.daemon.state;
 
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.memory.store.files.MemoryDirectory;
 import java.io.IOException;
@@ -67,7 +67,7 @@ public final class UnlinkedRegions implements AutoCloseable {
     if (!MemoryDirectory.isRegion(file)) {
       return;
     }
-    int flags = LibC.O_RDONLY | LibC.O_NONBLOCK | LibC.O_CLOEXEC | FilesAt.O_NOFOLLOW;
+    int flags = LibC.O_RDONLY | LibC.O_NONBLOCK | LibC.O_CLOEXEC | AtSyscalls.O_NOFOLLOW;
     int descriptor = LibC.INSTANCE.open(file.toString(), flags, 0);
     var _ = file.toFile().delete();
     if (descriptor >= 0) {

@@ -1,10 +1,10 @@
 package io.regionfs.fs.fuse;
 
-import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.mounts.FileWriters;
 import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.base.threads.Backoff;
@@ -61,7 +61,7 @@ final class BareDirectory implements AutoCloseable {
   private volatile String trouble = "";
   private volatile String lastRenaming = "";
 
-  /** What one sweep has found, by paths in {@link NativeText}. Parents come before children. */
+  /** What one sweep has found, by paths in {@link RawNames}. Parents come before children. */
   private record Found(List<String> movable, List<String> directories, List<String> staying) {}
 
   /**
@@ -72,10 +72,10 @@ final class BareDirectory implements AutoCloseable {
   BareDirectory(Path mountPoint, Instant detached) throws IOException {
     this.mountPoint = mountPoint;
     this.uncovered = detached.minus(CLOCK_SLACK);
-    this.descriptor = FilesAt.openDirectory(NativeText.of(mountPoint));
+    this.descriptor = AtSyscalls.openDirectory(RawNames.of(mountPoint));
     try {
       for (String name : namesIn(".")) {
-        FileStat entry = FilesAt.statIfThere(descriptor, name);
+        FileStat entry = AtSyscalls.statIfThere(descriptor, name);
         if (entry != null && !isNew(entry)) {
           hidden.add(name);
         }
@@ -129,7 +129,7 @@ final class BareDirectory implements AutoCloseable {
     String failures = found.movable.isEmpty() ? "" : move(found.movable);
     for (int i = found.directories.size() - 1; i >= 0; i--) {
       if (failures.isEmpty() && namesIn(found.directories.get(i)).isEmpty()) {
-        FilesAt.remove(descriptor, found.directories.get(i), true);
+        AtSyscalls.remove(descriptor, found.directories.get(i), true);
       }
     }
     if (!failures.isEmpty()) {
@@ -140,14 +140,14 @@ final class BareDirectory implements AutoCloseable {
         : ("programs have written %s beneath the mount, such as %s: each of your own moves into"
                 + " the mount when it is closed")
             .formatted(
-                Counts.files(found.staying.size()),
-                mountPoint.resolve(NativeText.shown(found.staying.get(0))).normalize());
+                CountFormat.files(found.staying.size()),
+                mountPoint.resolve(RawNames.shown(found.staying.get(0))).normalize());
   }
 
   private void search(String directory, Found found, FileWriters writers) throws IOException {
     for (String name : namesIn(directory)) {
       String path = directory + "/" + name;
-      FileStat entry = FilesAt.statIfThere(descriptor, path);
+      FileStat entry = AtSyscalls.statIfThere(descriptor, path);
       if (entry == null || !isNew(entry) || (directory.equals(".") && hidden.contains(name))) {
         continue;
       }
@@ -168,10 +168,10 @@ final class BareDirectory implements AutoCloseable {
   }
 
   private List<String> namesIn(String directory) throws IOException {
-    int flags = LibC.O_RDONLY | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW;
-    int listed = FilesAt.open(descriptor, directory, flags, 0);
+    int flags = LibC.O_RDONLY | LibC.O_DIRECTORY | AtSyscalls.O_NOFOLLOW;
+    int listed = AtSyscalls.open(descriptor, directory, flags, 0);
     try {
-      return FilesAt.list(listed).stream().map(FilesAt.Entry::name).toList();
+      return AtSyscalls.list(listed).stream().map(AtSyscalls.Entry::name).toList();
     } finally {
       LibC.INSTANCE.close(listed);
     }
@@ -190,7 +190,8 @@ final class BareDirectory implements AutoCloseable {
       if (mover.waitFor() != 0) {
         return said.isEmpty() ? "the move was ended" : said.getLast();
       }
-      LOG.info("Moved {} from beneath {} into it", Counts.of(paths.size(), "name"), mountPoint);
+      LOG.info(
+          "Moved {} from beneath {} into it", CountFormat.of(paths.size(), "name"), mountPoint);
       for (String renaming : said) {
         LOG.warn("{}", renaming);
         lastRenaming = renaming;

@@ -227,7 +227,7 @@ public final class FuseMount implements AutoCloseable {
       mount.awaitFirstAnswer();
       mount.service.mountedAt(mountPoint);
       mount.handover.guard(mount.device);
-      ReadAhead.raise(mount.device);
+      KernelReadAhead.raise(mount.device);
       DirtyPages.adjust(mount.device);
     } catch (IOException | RuntimeException e) {
       mount.close();

@@ -3,7 +3,7 @@ package io.regionfs.fs.fuse;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.Descriptors;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.mounts.Fusermount;
 import io.regionfs.fs.fuse.protocol.FuseChannel;
 import io.regionfs.fs.fuse.protocol.FuseLimits;
@@ -80,7 +80,7 @@ final class FuseSession implements AutoCloseable {
     FuseOperations operations = new FuseOperations(Runtime.getSystemRuntime());
     Pointer operationsMemory = Struct.getMemory(operations);
     String[] arguments = arguments(mountPoint, options);
-    long results = Memory.allocate(16);
+    long results = RawMemory.allocate(16);
     try {
       StringBuilder said = new StringBuilder();
       LongSupplier setup =
@@ -99,7 +99,7 @@ final class FuseSession implements AutoCloseable {
       }
       return new FuseSession(library, fuse);
     } finally {
-      Memory.free(results);
+      RawMemory.free(results);
     }
   }
 
@@ -159,19 +159,19 @@ final class FuseSession implements AutoCloseable {
     reply.begin(request.unique());
     Pointer sendPointer =
         LibC.RUNTIME.getClosureManager().getClosurePointer(LibFuse2.Send.class, send);
-    long memory = Memory.allocate(24 + FUSE_BUF_BYTES);
+    long memory = RawMemory.allocate(24 + FUSE_BUF_BYTES);
     try {
-      Memory.fill(memory, 24 + FUSE_BUF_BYTES, (byte) 0);
-      Memory.putLong(memory + SEND_IN_CHANNEL_OPERATIONS, sendPointer.address());
+      RawMemory.fill(memory, 24 + FUSE_BUF_BYTES, (byte) 0);
+      RawMemory.putLong(memory + SEND_IN_CHANNEL_OPERATIONS, sendPointer.address());
       long fuseBuf = memory + 24;
-      Memory.putLong(fuseBuf, length);
-      Memory.putLong(fuseBuf + FUSE_BUF_MEMORY, buffer.address());
-      Memory.putInt(fuseBuf + FUSE_BUF_FD, -1);
+      RawMemory.putLong(fuseBuf, length);
+      RawMemory.putLong(fuseBuf + FUSE_BUF_MEMORY, buffer.address());
+      RawMemory.putInt(fuseBuf + FUSE_BUF_FD, -1);
       long ours = library.fuse_chan_new(memory, fd, FuseLimits.BUFFER_BYTES, 0);
       library.fuse_session_process_buf(session, fuseBuf, ours);
       library.fuse_chan_destroy(ours);
     } finally {
-      Memory.free(memory);
+      RawMemory.free(memory);
     }
     if (!agreed) {
       throw new IOException("the kernel and libfuse do not agree on a FUSE protocol");
@@ -184,7 +184,7 @@ final class FuseSession implements AutoCloseable {
       if (vectors == 0) {
         return 0; // what libfuse does with requests that want no reply
       }
-      int error = Memory.getInt(Memory.getLong(vectors) + ReplyLayout.Header.ERROR);
+      int error = RawMemory.getInt(RawMemory.getLong(vectors) + ReplyLayout.Header.ERROR);
       InitReply wanted = offer;
       if (error == 0 && request.opcode() == Opcode.INIT && wanted != null) {
         agreed = wanted.send(request, reply);
@@ -214,7 +214,7 @@ final class FuseSession implements AutoCloseable {
     private final int capacity;
 
     NativeBuffer(int capacity) {
-      this.address = Memory.allocate(capacity);
+      this.address = RawMemory.allocate(capacity);
       this.capacity = capacity;
     }
 
@@ -230,7 +230,7 @@ final class FuseSession implements AutoCloseable {
 
     @Override
     public void close() {
-      Memory.free(address);
+      RawMemory.free(address);
     }
   }
 }

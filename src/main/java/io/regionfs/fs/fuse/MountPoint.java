@@ -2,7 +2,7 @@ package io.regionfs.fs.fuse;
 
 import io.regionfs.base.posix.Capabilities;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.ShellQuoting;
 import io.regionfs.base.posix.mounts.MountTable;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
@@ -57,7 +57,7 @@ final class MountPoint {
       throw new IOException(
           directory
               + ": RegionFS is already mounted there: "
-              + ShellWords.command("fusermount", "-u", directory));
+              + ShellQuoting.command("fusermount", "-u", directory));
     }
     if (!options.nonEmpty() && !isEmpty(mountPoint)) {
       throw new IOException(

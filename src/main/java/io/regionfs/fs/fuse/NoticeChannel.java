@@ -2,7 +2,7 @@ package io.regionfs.fs.fuse;
 
 import io.regionfs.base.posix.Descriptors;
 import io.regionfs.base.posix.IsolatedCalls;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.Syscalls;
 import io.regionfs.fs.fuse.protocol.FuseChannel;
 import io.regionfs.fs.fuse.protocol.ReplyLayout.Header;
@@ -43,8 +43,8 @@ final class NoticeChannel implements FuseChannel {
 
   @Override
   public int tell(long address, int bytes) {
-    if (Memory.getInt(address + Header.ERROR) == INVAL_INODE
-        && Memory.getLong(address + InvalidInode.OFFSET) < 0) {
+    if (RawMemory.getInt(address + Header.ERROR) == INVAL_INODE
+        && RawMemory.getLong(address + InvalidInode.OFFSET) < 0) {
       return channel.tell(address, bytes); // drops only attributes
     }
     gate.enterNeeded();

@@ -2,7 +2,7 @@ package io.regionfs.fs.fuse;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.fuse.protocol.FuseChannel;
 import io.regionfs.fs.fuse.protocol.FuseLimits;
 import io.regionfs.fs.fuse.protocol.Opcode;
@@ -38,14 +38,14 @@ public final class UnansweredRequests {
 
   /** Has the kernel send them again, before all others. Returns the errno of its refusal, or 0. */
   static int resend(FuseChannel channel) {
-    long notice = Memory.allocate(Header.BYTES);
+    long notice = RawMemory.allocate(Header.BYTES);
     try {
-      Memory.putInt(notice + Header.LENGTH, Header.BYTES);
-      Memory.putInt(notice + Header.ERROR, RESEND);
-      Memory.putLong(notice + Header.UNIQUE, 0);
+      RawMemory.putInt(notice + Header.LENGTH, Header.BYTES);
+      RawMemory.putInt(notice + Header.ERROR, RESEND);
+      RawMemory.putLong(notice + Header.UNIQUE, 0);
       return channel.tell(notice, Header.BYTES);
     } finally {
-      Memory.free(notice);
+      RawMemory.free(notice);
     }
   }
 

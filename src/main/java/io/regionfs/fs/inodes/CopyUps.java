@@ -4,12 +4,11 @@ import io.regionfs.base.model.Attributes;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.model.StaleLayoutException;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.memory.Regions;
 import io.regionfs.metadata.Lock;
-import io.regionfs.metadata.Messages;
 import io.regionfs.metadata.Metadata;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.VersionGate;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -63,7 +62,7 @@ public final class CopyUps {
       return true;
     }
     try {
-      return Messages.isWritable(metadata.xattr(Messages.cacheOf(place), CACHE));
+      return ProtoConversions.isWritable(metadata.xattr(ProtoConversions.cacheOf(place), CACHE));
     } catch (FsException e) {
       if (e.errno() != Errno.ENOENT && e.errno() != Errno.ENODATA) {
         throw e;

@@ -10,7 +10,7 @@ import io.regionfs.base.model.NodeId;
 import io.regionfs.base.threads.DeferredTask;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.base.threads.Workers;
-import io.regionfs.metadata.Holding;
+import io.regionfs.metadata.FileLease;
 import io.regionfs.metadata.Metadata;
 import io.regionfs.metadata.Metadata.Closing;
 import io.regionfs.metadata.Metadata.Removal;
@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Holds back closes that come in a series, so that they cost no commit of their own. The {@link
- * Holding} of the file has to allow it. A close waits for {@link #DELAY}:
+ * FileLease} of the file has to allow it. A close waits for {@link #DELAY}:
  *
  * <ul>
  *   <li>That of a new file, or of a small removed one, goes with the node's next change of a name,
@@ -123,12 +123,12 @@ public final class DeferredCloses implements WaitingCloses, AutoCloseable {
   }
 
   private boolean defersSession(OpenInode inode) {
-    Holding held = inode.hasIdleSession() ? metadata.holding(inode.id()) : null;
+    FileLease held = inode.hasIdleSession() ? metadata.holding(inode.id()) : null;
     return held != null && held.keepsSession() && add(inode, held, !inode.isJustCreated());
   }
 
   private boolean defersOpen(OpenInode inode) {
-    Holding held = inode.checkClaimedOpen();
+    FileLease held = inode.checkClaimedOpen();
     return held != null
         && held.mayCloseLate()
         && !held.file().atHome()
@@ -140,7 +140,7 @@ public final class DeferredCloses implements WaitingCloses, AutoCloseable {
     return waiting.containsKey(inode);
   }
 
-  private synchronized boolean add(OpenInode inode, Holding held, boolean reopened) {
+  private synchronized boolean add(OpenInode inode, FileLease held, boolean reopened) {
     long now = environment.nanos();
     int least = reopened && !held.othersWrite() ? LONG_SERIES : 2;
     boolean inSeries =
@@ -159,7 +159,7 @@ public final class DeferredCloses implements WaitingCloses, AutoCloseable {
   }
 
   /** Such a file stays at home anyway, and would not look empty after the loss of its home. */
-  private static boolean isShared(Holding held) {
+  private static boolean isShared(FileLease held) {
     return held.othersWrite() && held.file().size() > 0;
   }
 
@@ -300,7 +300,7 @@ public final class DeferredCloses implements WaitingCloses, AutoCloseable {
   private boolean isWrittenByOthers(OpenInode inode) {
     Instant since = environment.timeOfDay().minus(DELAY);
     try {
-      Holding held = metadata.holding(inode.id());
+      FileLease held = metadata.holding(inode.id());
       Instant written =
           held != null && held.keepsSession() && isShared(held) ? inode.modifiedAtHome() : null;
       return written != null

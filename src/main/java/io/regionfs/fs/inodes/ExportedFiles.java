@@ -1,10 +1,10 @@
 package io.regionfs.fs.inodes;
 
 import io.regionfs.base.model.Errno;
-import io.regionfs.base.model.Exporter;
+import io.regionfs.base.model.ExportingProcess;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.posix.processes.Inspections;
+import io.regionfs.base.posix.processes.ProcessInspector;
 import io.regionfs.base.posix.processes.ProcessWatch;
 import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.base.threads.Environment;
@@ -38,7 +38,7 @@ public final class ExportedFiles implements AutoCloseable {
   private final Regions regions;
   private final OpenInodes inodes;
   private final ProcessWatch watch = new ProcessWatch();
-  private final Map<InodeId, Exporter> watched = new ConcurrentHashMap<>();
+  private final Map<InodeId, ExportingProcess> watched = new ConcurrentHashMap<>();
 
   /** For each file, the opens for writing that have not been closed. */
   private final Map<InodeId, Set<Writer>> writers = new ConcurrentHashMap<>();
@@ -70,16 +70,16 @@ public final class ExportedFiles implements AutoCloseable {
    * The process that a thread belongs to. ESRCH if this node does not see it, for example because
    * it is in another PID namespace.
    */
-  public static Exporter of(int thread) {
+  public static ExportingProcess of(int thread) {
     int pid = thread <= 0 ? 0 : Processes.processOf(thread);
-    long start = pid == 0 ? 0 : Inspections.PATIENT.of(pid, () -> Processes.startOf(pid), -1L);
+    long start = pid == 0 ? 0 : ProcessInspector.PATIENT.of(pid, () -> Processes.startOf(pid), -1L);
     if (start < 0) {
       throw new FsException(Errno.EAGAIN, "process " + pid + " is starting a program: try again");
     }
     if (start == 0) {
       throw new FsException(Errno.ESRCH, "this node sees no process " + thread);
     }
-    return new Exporter(pid, start);
+    return new ExportingProcess(pid, start);
   }
 
   /**
@@ -87,7 +87,7 @@ public final class ExportedFiles implements AutoCloseable {
    * own process if it has the file open for writing, otherwise another process that has. EINVAL if
    * there is none.
    */
-  public Exporter ownerOf(InodeId inode, int caller) {
+  public ExportingProcess ownerOf(InodeId inode, int caller) {
     int callers = Processes.processOf(caller);
     int other = 0;
     for (Writer writer : writers.getOrDefault(inode, Set.of())) {
@@ -130,8 +130,8 @@ public final class ExportedFiles implements AutoCloseable {
    * Watches the exporter of a file: when this process ends, the file ends. The metadata service
    * knows of the exporter already.
    */
-  public void watch(InodeId inode, Exporter exporter) {
-    Exporter before = watched.put(inode, exporter);
+  public void watch(InodeId inode, ExportingProcess exporter) {
+    ExportingProcess before = watched.put(inode, exporter);
     if (!exporter.equals(before)) {
       watch.watch(exporter.pid(), exporter.start(), () -> gone(inode, exporter));
     }
@@ -142,7 +142,7 @@ public final class ExportedFiles implements AutoCloseable {
     watched.remove(inode);
   }
 
-  private void gone(InodeId inode, Exporter exporter) {
+  private void gone(InodeId inode, ExportingProcess exporter) {
     if (exporter.equals(watched.get(inode))) {
       LOG.debug("process {} has ended, and inode {} with it", exporter.pid(), inode);
       workers.executeUnlessClosed(() -> end(inode, exporter));
@@ -150,7 +150,7 @@ public final class ExportedFiles implements AutoCloseable {
     }
   }
 
-  private void end(InodeId inode, Exporter exporter) {
+  private void end(InodeId inode, ExportingProcess exporter) {
     if (!exporter.equals(watched.get(inode))) {
       return;
     }
@@ -165,7 +165,7 @@ public final class ExportedFiles implements AutoCloseable {
     }
   }
 
-  private void endBytes(InodeId inode, Exporter exporter) {
+  private void endBytes(InodeId inode, ExportingProcess exporter) {
     if (exporter.equals(watched.get(inode))) {
       regions.end(inode);
     }

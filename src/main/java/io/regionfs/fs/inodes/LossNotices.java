@@ -3,7 +3,7 @@ package io.regionfs.fs.inodes;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.posix.processes.Inspections;
+import io.regionfs.base.posix.processes.ProcessInspector;
 import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.base.threads.Environment;
 import java.time.Duration;
@@ -140,7 +140,7 @@ final class LossNotices {
       return false;
     }
     Duration ago = Duration.ofNanos(environment.nanos() - loss.nanos);
-    return Inspections.BRIEF.of(process, () -> Processes.mayHaveRunFor(process, ago), true);
+    return ProcessInspector.BRIEF.of(process, () -> Processes.mayHaveRunFor(process, ago), true);
   }
 
   /** A release of this thread fails because of the mark. */

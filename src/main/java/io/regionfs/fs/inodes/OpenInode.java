@@ -12,7 +12,7 @@ import io.regionfs.fs.pages.TwinEvictor;
 import io.regionfs.memory.BackingFile;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.Regions;
-import io.regionfs.metadata.Holding;
+import io.regionfs.metadata.FileLease;
 import io.regionfs.metadata.Metadata;
 import io.regionfs.metadata.Metadata.Closing;
 import io.regionfs.metadata.Metadata.Removal;
@@ -120,7 +120,14 @@ public final class OpenInode {
     this.copyUps = copyUps;
     this.region =
         new OpenRegion(
-            environment, id, metadata, regions, policy, copyUps, lock.newCondition(), this::regionIfWritten);
+            environment,
+            id,
+            metadata,
+            regions,
+            policy,
+            copyUps,
+            lock.newCondition(),
+            this::regionIfWritten);
     this.atService = new ServiceOpenState(id, metadata, region, privileges, ending);
   }
 
@@ -259,7 +266,7 @@ public final class OpenInode {
   }
 
   /** See {@link ServiceOpenState#checkClaimedOpen}; null while the inode is open. */
-  @Nullable Holding checkClaimedOpen() {
+  @Nullable FileLease checkClaimedOpen() {
     lock.lock();
     try {
       return opens == 0 ? atService.checkClaimedOpen() : null;

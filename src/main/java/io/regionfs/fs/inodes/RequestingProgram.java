@@ -2,7 +2,7 @@ package io.regionfs.fs.inodes;
 
 import io.regionfs.base.model.Caller;
 import io.regionfs.base.model.Credentials;
-import io.regionfs.base.model.ProtectedInode;
+import io.regionfs.base.model.InodePermissions;
 import io.regionfs.base.posix.processes.ThreadCredentials;
 import io.regionfs.metadata.Requester;
 import org.jspecify.annotations.Nullable;
@@ -24,7 +24,7 @@ public record RequestingProgram(Caller caller) implements Requester {
   }
 
   /** Whether it is certain that the program has these rights. */
-  public boolean has(int rights, ProtectedInode inode) {
+  public boolean has(int rights, InodePermissions inode) {
     if (inode.permits(known(), rights)) {
       return true;
     }

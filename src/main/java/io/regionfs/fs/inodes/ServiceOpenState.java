@@ -6,7 +6,7 @@ import io.regionfs.base.model.FileType;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.RegionStat;
-import io.regionfs.metadata.Holding;
+import io.regionfs.metadata.FileLease;
 import io.regionfs.metadata.Metadata;
 import io.regionfs.metadata.Metadata.Closed;
 import io.regionfs.metadata.Metadata.Closing;
@@ -193,9 +193,9 @@ final class ServiceOpenState {
    *
    * @return the holding if the open may be there; otherwise null
    */
-  @Nullable Holding checkClaimedOpen() {
-    Holding held = open == Standing.CLAIMED ? metadata.holding(id) : null;
-    if (held != null && held.logged() == Holding.Logged.NOTHING) {
+  @Nullable FileLease checkClaimedOpen() {
+    FileLease held = open == Standing.CLAIMED ? metadata.holding(id) : null;
+    if (held != null && held.logged() == FileLease.Logged.NOTHING) {
       open = Standing.NONE;
       return null;
     }
@@ -208,7 +208,7 @@ final class ServiceOpenState {
 
   /** Before the first local open. Of what earlier ones have left, only a leased session counts. */
   void checkIdle() {
-    Holding held = isInSession() && !region.isEnded() ? metadata.holding(id) : null;
+    FileLease held = isInSession() && !region.isEnded() ? metadata.holding(id) : null;
     if (open != Standing.CLAIMED && (held == null || !held.keepsSession())) {
       lapse();
     }

@@ -5,7 +5,7 @@ import io.regionfs.base.model.FileType;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.base.threads.Workers;
 import io.regionfs.fs.inodes.PrefetchBuffer.Listing;
@@ -86,7 +86,7 @@ public final class SmallFiles implements AutoCloseable {
      * @return false if the region has to be read instead
      */
     public boolean read(
-        long offset, int length, TransferBuffer staging, ReadSink sink, boolean kept) {
+        long offset, int length, TransferBuffer bounceBuffer, ReadSink sink, boolean kept) {
       Slot mine = slot;
       if (!asked) {
         mine = take(id);
@@ -99,12 +99,12 @@ public final class SmallFiles implements AutoCloseable {
       }
       int count = (int) Math.max(0, Math.min(length, bytes.length - offset));
       if (count > 0) {
-        Memory.put(staging.address(), bytes, (int) offset, count);
+        RawMemory.put(bounceBuffer.address(), bytes, (int) offset, count);
       }
       if (kept) {
         buffer.given(mine, count);
       }
-      sink.accept(staging.address(), count);
+      sink.accept(bounceBuffer.address(), count);
       return true;
     }
 

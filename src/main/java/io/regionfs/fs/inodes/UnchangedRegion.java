@@ -3,7 +3,7 @@ package io.regionfs.fs.inodes;
 import io.regionfs.base.model.Attributes;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.memory.ReadOnlyRegion;
 import io.regionfs.memory.ReadSink;
@@ -16,8 +16,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.OptionalLong;
 import java.util.Queue;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -66,17 +64,17 @@ final class UnchangedRegion extends ReadOnlyRegion {
   }
 
   @Override
-  public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
+  public void read(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
     follow(
-        region -> region.read(offset, length, staging, sink),
-        () -> sink.accept(staging.address(), 0));
+        region -> region.read(offset, length, bounceBuffer, sink),
+        () -> sink.accept(bounceBuffer.address(), 0));
   }
 
   @Override
-  public void readPages(long offset, int length, TransferBuffer staging, ReadSink sink) {
+  public void readPages(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
     follow(
-        region -> region.readPages(offset, length, staging, sink),
-        () -> sink.accept(staging.address(), 0));
+        region -> region.readPages(offset, length, bounceBuffer, sink),
+        () -> sink.accept(bounceBuffer.address(), 0));
   }
 
   /** Other hosts refuse to load the origin's bytes once they know of the copy. */
@@ -112,7 +110,7 @@ final class UnchangedRegion extends ReadOnlyRegion {
       if (ReadSink.readInto(this, load.offset(), Long.BYTES, buffer) < Long.BYTES) {
         throw beyondTheEnd(load);
       }
-      return load.resultOf(Memory.getLong(buffer.address()));
+      return load.resultOf(RawMemory.getLong(buffer.address()));
     }
   }
 

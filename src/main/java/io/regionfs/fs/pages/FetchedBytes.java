@@ -7,7 +7,7 @@ import io.regionfs.memory.TransferBuffer;
 /** The bytes for one READ of pages, if they were fetched before it came. */
 @FunctionalInterface
 public interface FetchedBytes {
-  FetchedBytes NONE = (region, staging, sink) -> false;
+  FetchedBytes NONE = (region, bounceBuffer, sink) -> false;
 
   /**
    * Gives the sink what a read of the region would give it now. The memory does not change during
@@ -16,5 +16,5 @@ public interface FetchedBytes {
    * @param region from which further bytes may be fetched, until the file's last close
    * @return false if the caller has to read the region
    */
-  boolean tryRead(Region region, TransferBuffer staging, ReadSink sink);
+  boolean tryRead(Region region, TransferBuffer bounceBuffer, ReadSink sink);
 }

@@ -7,14 +7,14 @@ import io.regionfs.base.model.ExtentSet;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.posix.KernelPage;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.ChangedBytes;
-import io.regionfs.memory.Changes.Range;
 import io.regionfs.memory.PageDigest;
 import io.regionfs.memory.ReadOnlyRegion;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.TransferBuffer;
+import io.regionfs.memory.WrittenRanges.Range;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -300,24 +300,25 @@ public final class InodePages {
 
   /** Fills pages of the kernel. */
   public void read(
-      Region region, Range pages, TransferBuffer staging, FetchedBytes ahead, ReadSink sink) {
+      Region region, Range pages, TransferBuffer bounceBuffer, FetchedBytes ahead, ReadSink sink) {
     int length = (int) pages.length();
     long now = give(length);
     if (!writable && region instanceof ReadOnlyRegion) {
       givenWithoutDigestsAt.accumulateAndGet(now, Math::max);
-      region.readPages(pages.from(), length, staging, sink);
+      region.readPages(pages.from(), length, bounceBuffer, sink);
       return;
     }
     Range range = beginRequest(pages.from(), length);
     try {
       if (writable) {
-        readWithTwins(region, range, staging, ahead, sink, now);
-      } else if (!ahead.tryRead(region, staging, digesting(range, now, address -> true, sink))) {
+        readWithTwins(region, range, bounceBuffer, ahead, sink, now);
+      } else if (!ahead.tryRead(
+          region, bounceBuffer, digesting(range, now, address -> true, sink))) {
         region.readPages(
             range.from(),
             length,
-            staging,
-            digesting(range, now, address -> address == staging.address(), sink));
+            bounceBuffer,
+            digesting(range, now, address -> address == bounceBuffer.address(), sink));
       }
     } finally {
       endRequest(range);
@@ -364,7 +365,7 @@ public final class InodePages {
   private void readWithTwins(
       Region region,
       Range range,
-      TransferBuffer staging,
+      TransferBuffer bounceBuffer,
       FetchedBytes ahead,
       ReadSink sink,
       long now) {
@@ -374,16 +375,16 @@ public final class InodePages {
     forgetTwins(range.from(), range.to());
     // The twin must be exactly what the kernel gets, but a region's own memory may change
     // meanwhile. So both get the bytes of the staging buffer.
-    ReadSink.Collector copy = new ReadSink.Collector(staging);
-    if (!ahead.tryRead(region, staging, copy)) {
-      region.read(range.from(), length, staging, sink.replacedBy(copy));
+    ReadSink.Collector copy = new ReadSink.Collector(bounceBuffer);
+    if (!ahead.tryRead(region, bounceBuffer, copy)) {
+      region.read(range.from(), length, bounceBuffer, sink.replacedBy(copy));
     }
     int read = copy.count();
     // Not in the sink: the region may be locked there, and this waits for twin memory.
-    if (!remember(now, range.from(), length, staging.address(), read)) {
+    if (!remember(now, range.from(), length, bounceBuffer.address(), read)) {
       throw new FsException(Errno.ENOMEM, "no room for twins of inode " + inode);
     }
-    sink.accept(staging.address(), read);
+    sink.accept(bounceBuffer.address(), read);
   }
 
   /**
@@ -411,9 +412,9 @@ public final class InodePages {
       } else {
         int from = (int) Math.min(count, (first + i) * PAGE - offset);
         int filled = Math.min(PAGE, count - from);
-        Memory.copy(bytes + from, given[i], filled);
+        RawMemory.copy(bytes + from, given[i], filled);
         if (filled < PAGE) {
-          Memory.fill(given[i] + filled, PAGE - filled, (byte) 0);
+          RawMemory.fill(given[i] + filled, PAGE - filled, (byte) 0);
         }
       }
     }
@@ -450,7 +451,7 @@ public final class InodePages {
     long[] given = new long[count];
     evictor.takeFree(given);
     for (int i = 0; i < count && given[i] != 0; i++) {
-      Memory.copy(bytes + (long) i * PAGE, given[i], PAGE);
+      RawMemory.copy(bytes + (long) i * PAGE, given[i], PAGE);
     }
     synchronized (this) {
       twins.putIfAbsent(offset / PAGE, given, now);
@@ -538,7 +539,7 @@ public final class InodePages {
         length,
         (at, part, twin, zeroedFrom) -> {
           if (twin != 0) {
-            Memory.copy(bytes + at, twin, part);
+            RawMemory.copy(bytes + at, twin, part);
           }
         });
   }

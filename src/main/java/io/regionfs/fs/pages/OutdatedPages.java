@@ -2,10 +2,10 @@ package io.regionfs.fs.pages;
 
 import io.regionfs.base.model.ExtentSet;
 import io.regionfs.base.posix.KernelPage;
-import io.regionfs.memory.Changes.Range;
 import io.regionfs.memory.PageDigest;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.TransferBuffer;
+import io.regionfs.memory.WrittenRanges.Range;
 import java.util.BitSet;
 import java.util.List;
 import java.util.function.IntFunction;

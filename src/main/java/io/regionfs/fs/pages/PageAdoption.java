@@ -2,7 +2,7 @@ package io.regionfs.fs.pages;
 
 import io.regionfs.base.model.ExtentSet;
 import io.regionfs.base.posix.KernelPage;
-import io.regionfs.memory.Changes.Range;
+import io.regionfs.memory.WrittenRanges.Range;
 
 /**
  * Records pages that the kernel has already, so that they need not be dropped: those of an earlier

@@ -1,6 +1,6 @@
 package io.regionfs.fs.pages;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.ChangedBytes;
 import java.util.BitSet;
 
@@ -33,13 +33,13 @@ final class PageDiff {
     int byWords = position % Long.BYTES == 0 ? Math.min(length, zeroedFrom) : 0;
     int at = 0;
     for (; at + Long.BYTES <= byWords; at += Long.BYTES) {
-      long difference = Memory.getLong(twin + at) ^ Memory.getLong(page + at);
+      long difference = RawMemory.getLong(twin + at) ^ RawMemory.getLong(page + at);
       long highBits = (((difference & LOW_BITS) + LOW_BITS) | difference) & ~LOW_BITS;
       add(position + at, (highBits * GATHER) >>> 56);
     }
     for (; at < length; at++) {
-      byte now = Memory.getByte(page + at);
-      if (now != Memory.getByte(twin + at) && (now != 0 || at < zeroedFrom)) {
+      byte now = RawMemory.getByte(page + at);
+      if (now != RawMemory.getByte(twin + at) && (now != 0 || at < zeroedFrom)) {
         add(position + at, 1);
       }
     }

@@ -1,8 +1,8 @@
 package io.regionfs.fs.pages;
 
 import io.regionfs.base.model.InodeId;
-import io.regionfs.memory.Changes.Range;
 import io.regionfs.memory.ReadSink;
+import io.regionfs.memory.WrittenRanges.Range;
 import java.util.List;
 import java.util.Set;
 

@@ -2,10 +2,10 @@ package io.regionfs.fs.pages;
 
 import io.regionfs.base.model.ExtentSet;
 import io.regionfs.base.model.RegionStat;
-import io.regionfs.memory.Changes;
-import io.regionfs.memory.Changes.Range;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.TransferBuffer;
+import io.regionfs.memory.WrittenRanges;
+import io.regionfs.memory.WrittenRanges.Range;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.BooleanSupplier;
@@ -112,10 +112,11 @@ public final class PageUpdate {
         && (when == When.CHANGED || same.settled() || !settled)) {
       return 0;
     }
-    Changes changes = region.changesSince(last == null ? List.of() : last.version());
+    WrittenRanges writtenRanges = region.changesSince(last == null ? List.of() : last.version());
     Seen next =
-        new Seen(parts, changes.version(), same == null ? start : same.changedNanos(), settled);
-    List<Range> ranges = last == null ? null : changes.ranges();
+        new Seen(
+            parts, writtenRanges.version(), same == null ? start : same.changedNanos(), settled);
+    List<Range> ranges = last == null ? null : writtenRanges.ranges();
     long droppedBytes = 0;
     if (pages.hasRefusedStores() || (ranges == null && unlogged == Unlogged.DROP)) {
       pages.dropStale(List.of(Range.ALL));

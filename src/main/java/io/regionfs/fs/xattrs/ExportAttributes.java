@@ -3,7 +3,7 @@ package io.regionfs.fs.xattrs;
 import io.regionfs.base.model.Attributes;
 import io.regionfs.base.model.Caller;
 import io.regionfs.base.model.Errno;
-import io.regionfs.base.model.Exporter;
+import io.regionfs.base.model.ExportingProcess;
 import io.regionfs.base.model.FileType;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
@@ -72,7 +72,7 @@ public final class ExportAttributes {
       exporters.unwatch(inode);
       return;
     }
-    Exporter exporter;
+    ExportingProcess exporter;
     if (text.equals(Lifetime.OWNER.text())) {
       exporter = exporters.ownerOf(inode, caller.pid());
     } else if (text.startsWith(OF_PROCESS)) {

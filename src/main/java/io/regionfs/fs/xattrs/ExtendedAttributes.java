@@ -14,8 +14,8 @@ import io.regionfs.fs.options.FsOptions;
 import io.regionfs.memory.Regions;
 import io.regionfs.metadata.ClusterNode;
 import io.regionfs.metadata.LastReportedException;
-import io.regionfs.metadata.Messages;
 import io.regionfs.metadata.Metadata;
+import io.regionfs.metadata.ProtoConversions;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.function.Consumer;
@@ -69,7 +69,7 @@ public final class ExtendedAttributes {
   private final StripeAttribute stripes;
   private final EvictionAttributes eviction;
   private final SealAttribute seals;
-  private final WordAttribute words;
+  private final ElementSizeAttribute words;
 
   /**
    * @param refresh brings the mappings of a file up to date
@@ -82,7 +82,7 @@ public final class ExtendedAttributes {
       ExportAttributes exports,
       SealAttribute seals,
       HomeAttribute homes,
-      WordAttribute words,
+      ElementSizeAttribute words,
       Regions regions,
       EmptyFiles emptyFiles,
       Consumer<InodeId> refresh,
@@ -117,10 +117,12 @@ public final class ExtendedAttributes {
       case Metadata.WORD -> words.get(inode);
       case Metadata.EVICT, Metadata.TTL, Metadata.PINNED -> eviction.get(inode, plain(text));
       case Metadata.SEALED -> seals.get(inode);
-      case Metadata.CACHE -> Messages.originOf(metadata.xattr(inode, CACHE));
-      case Metadata.ORIGIN -> Messages.pathAtOrigin(metadata.xattr(inode, ORIGIN));
+      case Metadata.CACHE -> ProtoConversions.originOf(metadata.xattr(inode, CACHE));
+      case Metadata.ORIGIN -> ProtoConversions.pathAtOrigin(metadata.xattr(inode, ORIGIN));
       case Metadata.WRITABLE_CACHE ->
-          new byte[] {(byte) (Messages.isWritable(metadata.xattr(inode, CACHE)) ? '1' : '0')};
+          new byte[] {
+            (byte) (ProtoConversions.isWritable(metadata.xattr(inode, CACHE)) ? '1' : '0')
+          };
       case Metadata.INODE -> Long.toString(inode.value()).getBytes(StandardCharsets.UTF_8);
       case LIFETIME -> exports.lifetime(inode);
       case EXPORTER -> exports.exporter(inode);

@@ -6,8 +6,8 @@ import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Name;
 import io.regionfs.base.model.NewNamesPage;
-import io.regionfs.metadata.Messages;
 import io.regionfs.metadata.Metadata;
+import io.regionfs.metadata.ProtoConversions;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.List;
@@ -39,8 +39,8 @@ record WritableCacheAttributes(Metadata metadata) {
       long files = metadata.countNewerAtOrigins(directory, Instant.ofEpochMilli(number));
       return Long.toString(files).getBytes(StandardCharsets.UTF_8);
     }
-    InodeId top = Messages.cacheOf(metadata.xattr(directory, ORIGIN));
-    if (!Messages.isWritable(metadata.xattr(top, CACHE))) {
+    InodeId top = ProtoConversions.cacheOf(metadata.xattr(directory, ORIGIN));
+    if (!ProtoConversions.isWritable(metadata.xattr(top, CACHE))) {
       throw absent();
     }
     return name.startsWith(NewNamesPage.ATTRIBUTE)

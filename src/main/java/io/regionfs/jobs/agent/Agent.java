@@ -4,7 +4,7 @@ import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.admin.Json;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.jobs.end.ShareEnd;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -272,7 +272,7 @@ public final class Agent {
 
   static String reason(Throwable e) {
     if (e instanceof IOException io) {
-      return Directories.explain(io);
+      return DefaultDirectories.explain(io);
     }
     return e instanceof CommandException
         ? String.valueOf(e.getMessage())

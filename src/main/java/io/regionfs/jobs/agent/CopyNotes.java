@@ -1,7 +1,7 @@
 package io.regionfs.jobs.agent;
 
 import io.regionfs.base.model.Errno;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.copy.archive.Attributes;
 import io.regionfs.daemon.admin.CommandException;
@@ -49,7 +49,7 @@ final class CopyNotes {
   }
 
   static String shown(String directory, String name) {
-    return directory + NativeText.shown(name.substring(1));
+    return directory + RawNames.shown(name.substring(1));
   }
 
   /** Only the first failure is told, and only the first warning. */

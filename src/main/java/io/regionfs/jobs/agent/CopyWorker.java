@@ -2,10 +2,10 @@ package io.regionfs.jobs.agent;
 
 import io.regionfs.base.posix.FileStat;
 import io.regionfs.base.posix.SystemCallException;
+import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.archive.ArchivedFile;
 import io.regionfs.copy.archive.Attributes;
-import io.regionfs.copy.archive.Audience;
-import io.regionfs.copy.archive.FileNames;
+import io.regionfs.copy.archive.EffectiveAccess;
 import io.regionfs.copy.archive.copy.HardLinks;
 import io.regionfs.copy.archive.copy.SourceFile;
 import io.regionfs.copy.archive.copy.UnreadableException;
@@ -72,7 +72,7 @@ final class CopyWorker implements AutoCloseable {
    * @param directory of the target, in which the last part of the name is free
    */
   void make(SourceFile file, String name, int directory, HardLinks links) throws IOException {
-    String last = FileNames.last(name);
+    String last = ArchivePaths.last(name);
     ArchivedFile described = file.described();
     boolean isSymlink = described.type() == FileStat.SYMLINK;
     if (isSymlink && request.lastCopy()) {
@@ -82,7 +82,8 @@ final class CopyWorker implements AutoCloseable {
       return;
     }
     target.sink().make(described, file, directory, last);
-    notes.onAttributes(name, attributes.apply(described, Audience.EVERYBODY, directory, last));
+    notes.onAttributes(
+        name, attributes.apply(described, EffectiveAccess.EVERYBODY, directory, last));
   }
 
   /** Whether another program has put something there that cannot be copied in place of a file. */

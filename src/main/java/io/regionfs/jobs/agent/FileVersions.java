@@ -1,12 +1,12 @@
 package io.regionfs.jobs.agent;
 
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
-import io.regionfs.base.posix.NativeText;
 import io.regionfs.base.posix.PosixAcl;
+import io.regionfs.base.posix.RawMemory;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.copy.archive.Checksum;
 import io.regionfs.copy.archive.DeepPath;
@@ -36,9 +36,9 @@ final class FileVersions implements AutoCloseable {
   private Checksum checksum = new Checksum();
 
   FileVersions(String directory, AtomicLong progress) throws SystemCallException {
-    this.top = FilesAt.openDirectory(NativeText.of(directory));
+    this.top = AtSyscalls.openDirectory(RawNames.of(directory));
     this.progress = progress;
-    this.buffer = Memory.allocate(BUFFER);
+    this.buffer = RawMemory.allocate(BUFFER);
   }
 
   /** Times beyond the range of RegionFS wrap around, which only makes them differ. */
@@ -49,7 +49,7 @@ final class FileVersions implements AutoCloseable {
 
   boolean exists(String name) {
     try {
-      return DeepPath.call(top, name, FilesAt::statIfThere) != null;
+      return DeepPath.call(top, name, AtSyscalls::statIfThere) != null;
     } catch (SystemCallException e) {
       return false; // it counts as changed
     }
@@ -58,7 +58,7 @@ final class FileVersions implements AutoCloseable {
   /** Empty if the file cannot be read. */
   Optional<StagedInput.Version> of(String name) {
     try (DeepPath at = DeepPath.of(top, name)) {
-      FileStat stat = FilesAt.stat(at.directory(), at.path());
+      FileStat stat = AtSyscalls.stat(at.directory(), at.path());
       return Optional.of(
           new StagedInput.Version(modified(stat), digest(at.directory(), at.path(), stat)));
     } catch (SystemCallException e) {
@@ -69,7 +69,7 @@ final class FileVersions implements AutoCloseable {
   /** The time of a directory does not count: it changes with the entries. */
   boolean isUnchanged(String name, StagedInput.Version version) {
     try (DeepPath at = DeepPath.of(top, name)) {
-      FileStat stat = FilesAt.stat(at.directory(), at.path());
+      FileStat stat = AtSyscalls.stat(at.directory(), at.path());
       return (stat.isDirectory() || modified(stat) == version.modified())
           && digest(at.directory(), at.path(), stat) == version.digest();
     } catch (SystemCallException e) {
@@ -84,7 +84,7 @@ final class FileVersions implements AutoCloseable {
     add(stat.uid());
     add(stat.gid());
     if (stat.type() == FileStat.SYMLINK) {
-      add(FilesAt.readLink(directory, name).getBytes(StandardCharsets.ISO_8859_1));
+      add(AtSyscalls.readLink(directory, name).getBytes(StandardCharsets.ISO_8859_1));
     } else {
       addAttributes(directory, name);
     }
@@ -104,7 +104,7 @@ final class FileVersions implements AutoCloseable {
   }
 
   private static long rights(int directory, String name) throws SystemCallException {
-    FileStat stat = FilesAt.stat(directory, name);
+    FileStat stat = AtSyscalls.stat(directory, name);
     Checksum sum = new Checksum();
     sum.add(
         ByteBuffer.allocate(3 * Integer.BYTES)
@@ -113,16 +113,18 @@ final class FileVersions implements AutoCloseable {
             .putInt(stat.gid())
             .flip());
     for (String kind : List.of(PosixAcl.ACCESS, PosixAcl.DEFAULT)) {
-      byte[] acl = FilesAt.xattr(directory, name, kind);
+      byte[] acl = AtSyscalls.xattr(directory, name, kind);
       sum.add(ByteBuffer.wrap(acl == null ? new byte[1] : acl));
     }
     return sum.value();
   }
 
   private void addAttributes(int directory, String name) throws SystemCallException {
-    for (String attribute : FilesAt.xattrNames(directory, name).stream().sorted().toList()) {
+    for (String attribute : AtSyscalls.xattrNames(directory, name).stream().sorted().toList()) {
       byte[] value =
-          attribute.startsWith("user.regionfs.") ? null : FilesAt.xattr(directory, name, attribute);
+          attribute.startsWith("user.regionfs.")
+              ? null
+              : AtSyscalls.xattr(directory, name, attribute);
       if (value != null) {
         add(attribute.getBytes(StandardCharsets.ISO_8859_1));
         add(value);
@@ -132,14 +134,14 @@ final class FileVersions implements AutoCloseable {
 
   /** Blocks of zeros add nothing, so it does not matter which of them are holes. */
   private void addContents(int directory, String name, FileStat stat) throws SystemCallException {
-    int file = FilesAt.open(directory, name, LibC.O_RDONLY | FilesAt.O_NOFOLLOW, 0);
+    int file = AtSyscalls.open(directory, name, LibC.O_RDONLY | AtSyscalls.O_NOFOLLOW, 0);
     try {
       for (long at = 0; at < stat.size(); at = nextData(file, at + BUFFER, stat.size())) {
         int bytes = (int) Math.min(BUFFER, stat.size() - at);
         read(file, at, bytes);
         for (int offset = 0; offset < bytes; offset += BLOCK) {
           int length = Math.min(BLOCK, bytes - offset);
-          Memory.get(buffer + offset, block, 0, length);
+          RawMemory.get(buffer + offset, block, 0, length);
           if (!Arrays.equals(block, 0, length, ZEROS, 0, length)) {
             add(at + offset);
             checksum.add(ByteBuffer.wrap(block, 0, length));
@@ -159,7 +161,7 @@ final class FileVersions implements AutoCloseable {
     }
     long data = LibC.INSTANCE.lseek(file, from, LibC.SEEK_DATA);
     if (data < 0 && LibC.errno() != Errno.ENXIO.code()) {
-      throw FilesAt.failure();
+      throw AtSyscalls.failure();
     }
     return data < 0 ? size : data / BLOCK * BLOCK;
   }
@@ -168,11 +170,11 @@ final class FileVersions implements AutoCloseable {
     for (long done = 0; done < bytes; ) {
       long count = LibC.INSTANCE.pread(file, buffer + done, bytes - done, at + done);
       if (count < 0) {
-        throw FilesAt.failure();
+        throw AtSyscalls.failure();
       }
       if (count == 0) {
         add(done); // the file has shrunk, so its digest must differ
-        Memory.fill(buffer + done, bytes - done, (byte) 0);
+        RawMemory.fill(buffer + done, bytes - done, (byte) 0);
         return;
       }
       done += count;
@@ -189,7 +191,7 @@ final class FileVersions implements AutoCloseable {
 
   @Override
   public void close() {
-    Memory.free(buffer);
+    RawMemory.free(buffer);
     LibC.INSTANCE.close(top);
   }
 }

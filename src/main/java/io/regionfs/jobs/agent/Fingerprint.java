@@ -1,8 +1,8 @@
 package io.regionfs.jobs.agent;
 
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -21,7 +21,7 @@ public record Fingerprint(String names, long modified, long inode) {
   public static Fingerprint of(Path directory) throws IOException {
     try (Stream<Path> entries = Files.list(directory)) { // which refreshes the times of NFS, too
       String names = entries.map(Path::toString).sorted().collect(Collectors.joining("\0"));
-      FileStat stat = FilesAt.stat(NativeText.of(directory) + "/.");
+      FileStat stat = AtSyscalls.stat(RawNames.of(directory) + "/.");
       return new Fingerprint(
           UUID.nameUUIDFromBytes(names.getBytes(StandardCharsets.UTF_8)).toString(),
           FileVersions.modified(stat),

@@ -1,11 +1,11 @@
 package io.regionfs.jobs.agent;
 
-import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.ShellQuoting;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.doctor.Doctor;
 import io.regionfs.daemon.doctor.Finding;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.net.verbs.device.RdmaDevices;
 import io.regionfs.net.verbs.disni.FabricSelection;
 import java.io.IOException;
@@ -62,7 +62,7 @@ final class HostExamination {
     if (MountTable.now().isRegionFs(mountPoint)) {
       throw new CommandException(
           "%s is mounted already, by another command or under another host name: choose another directory, or run %s"
-              .formatted(mountPoint, ShellWords.command("regionfs", "umount", mountPoint)));
+              .formatted(mountPoint, ShellQuoting.command("regionfs", "umount", mountPoint)));
     }
     String cure =
         ": choose a directory that this user can write to"
@@ -70,13 +70,14 @@ final class HostExamination {
     try {
       if (!Files.isDirectory(mountPoint)) {
         Files.createDirectories(mountPoint);
-        if (Directories.resolved(WorkDirectory.DEFAULT_PARENT).equals(mountPoint.getParent())) {
+        if (DefaultDirectories.resolved(WorkDirectory.DEFAULT_PARENT)
+            .equals(mountPoint.getParent())) {
           Files.write(work.mountPointMark(), new byte[0]);
         }
       }
     } catch (IOException e) {
       throw new CommandException(
-          "cannot make " + mountPoint + ": " + Directories.reason(e) + cure, e);
+          "cannot make " + mountPoint + ": " + DefaultDirectories.reason(e) + cure, e);
     }
     if (!Files.isWritable(mountPoint)) {
       throw new CommandException("cannot mount on " + mountPoint + ": permission denied" + cure);

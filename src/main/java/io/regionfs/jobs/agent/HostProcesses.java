@@ -6,14 +6,14 @@ import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.base.restart.MountRecords;
 import io.regionfs.base.restart.Watchdog;
 import io.regionfs.client.Addresses;
-import io.regionfs.daemon.Launch;
+import io.regionfs.daemon.LaunchSpec;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.admin.ControlCommand;
 import io.regionfs.daemon.admin.HostMessages;
 import io.regionfs.daemon.admin.Json;
 import io.regionfs.daemon.admin.MoveMessages;
 import io.regionfs.daemon.admin.NodeStatus;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.MountedNodes;
 import io.regionfs.daemon.state.PublicSockets;
@@ -60,7 +60,7 @@ final class HostProcesses {
     this.work = work;
     this.host = self.host();
     this.inJob = !self.job().isEmpty();
-    this.mountPoint = Directories.mountPoint(Path.of(self.mountPoint()), MountTable.now());
+    this.mountPoint = DefaultDirectories.mountPoint(Path.of(self.mountPoint()), MountTable.now());
     this.commands = commands;
   }
 
@@ -108,7 +108,7 @@ final class HostProcesses {
 
   private static boolean serves(String commandLine, Path state) {
     return commandLine.contains("\0--state-dir\0" + state + "\0")
-        && commandLine.contains("\0" + Launch.IN_BACKGROUND + "\0");
+        && commandLine.contains("\0" + LaunchSpec.IN_BACKGROUND + "\0");
   }
 
   private static boolean isWatchdog(String commandLine) {
@@ -133,7 +133,7 @@ final class HostProcesses {
     prepareReplica(plan)
         .ifPresent(own ->
             commands.start(
-                replicaCommand(plan, own), Directories.makePrivate(work.replica()), inJob));
+                replicaCommand(plan, own), DefaultDirectories.makePrivate(work.replica()), inJob));
   }
 
   /** Returns the host's replica, if it has one that does not run. */
@@ -155,8 +155,8 @@ final class HostProcesses {
     }
     return plan.replicaOn(host)
         .map(own -> replicaCommand(plan, own).stream())
-        .map(words -> words.map(word -> Launch.REPLICA_WORD + "=" + word).toList())
-        .orElse(List.of(Launch.AWAIT_SERVICE));
+        .map(words -> words.map(word -> LaunchSpec.REPLICA_WORD + "=" + word).toList())
+        .orElse(List.of(LaunchSpec.AWAIT_SERVICE));
   }
 
   /** Ends a replica that is no voter, and deletes its state. */
@@ -212,14 +212,14 @@ final class HostProcesses {
     command.addAll(replicaOptions(plan));
     List<String> remarks = new ArrayList<>();
     boolean isInTmp =
-        Directories.resolved(WorkDirectory.DEFAULT_PARENT).equals(mountPoint.getParent());
+        DefaultDirectories.resolved(WorkDirectory.DEFAULT_PARENT).equals(mountPoint.getParent());
     String[] hidden =
         inJob && (isInTmp || Slurm.restarts() > 0) ? mountPoint.toFile().list() : null;
     if (hidden != null && hidden.length > 0) {
       command.addAll(List.of("-o", "nonempty"));
       remarks.add("the mount hides files such as " + mountPoint.resolve(hidden[0]));
     }
-    remarks.add(commands.start(command, Directories.makePrivate(work.node()), inJob));
+    remarks.add(commands.start(command, DefaultDirectories.makePrivate(work.node()), inJob));
     remarks.remove("");
     return String.join("; ", remarks);
   }
@@ -325,7 +325,7 @@ final class HostProcesses {
    */
   void remove(ClusterPlan plan) throws IOException, InterruptedException {
     Path memory =
-        Directories.ofThisProcess()
+        DefaultDirectories.ofThisProcess()
             .memory(
                 Path.of(plan.member(host).orElseThrow().settings().memoryDirectory()), work.node());
     Optional<ProcessHandle> node = processOf(work.node());

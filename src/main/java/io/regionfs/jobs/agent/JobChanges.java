@@ -1,10 +1,10 @@
 package io.regionfs.jobs.agent;
 
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
-import io.regionfs.copy.archive.Caches;
+import io.regionfs.copy.archive.CacheCopyRules;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -127,11 +127,11 @@ record JobChanges(AtomicLong progress) {
 
   /** The version of a cache's directory does not show that the job has removed an origin's file. */
   private static boolean hidesNames(AgentCall.Copy request, String name) {
-    String path = NativeText.of(request.from()) + name.substring(1) + "/.";
+    String path = RawNames.of(request.from()) + name.substring(1) + "/.";
     try {
       return request.directories()
-          && Caches.isOfOrigin(FilesAt.AT_FDCWD, path)
-          && !Caches.hiddenNames(FilesAt.AT_FDCWD, path).isEmpty();
+          && CacheCopyRules.isOfOrigin(AtSyscalls.AT_FDCWD, path)
+          && !CacheCopyRules.hiddenNames(AtSyscalls.AT_FDCWD, path).isEmpty();
     } catch (SystemCallException e) {
       return true; // copying it fails, too, and says why
     }

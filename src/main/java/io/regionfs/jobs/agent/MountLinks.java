@@ -2,12 +2,12 @@ package io.regionfs.jobs.agent;
 
 import io.regionfs.base.model.DatabaseJournals;
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
-import io.regionfs.copy.archive.Caches;
+import io.regionfs.copy.archive.CacheCopyRules;
 import io.regionfs.copy.archive.DeepPath;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -27,7 +27,7 @@ import java.util.Optional;
  *   <tr><td>otherwise<td>the file or directory takes its place
  * </table>
  *
- * <p>Names are as in {@link TreeCopy}, and paths are {@link NativeText}. For one thread.
+ * <p>Names are as in {@link TreeCopy}, and paths are {@link RawNames}. For one thread.
  */
 final class MountLinks {
   /** In {@link #changes}, for a link that is followed. No link has this text. */
@@ -46,9 +46,9 @@ final class MountLinks {
 
   MountLinks(AgentCall.Source source) throws SystemCallException {
     this.source = source;
-    this.givenMount = NativeText.of(source.mountPoint());
+    this.givenMount = RawNames.of(source.mountPoint());
     this.mount = realPath(givenMount);
-    this.top = realPath(NativeText.of(source.directory()));
+    this.top = realPath(RawNames.of(source.directory()));
     staged.put(top, ".");
   }
 
@@ -69,7 +69,7 @@ final class MountLinks {
   Optional<String> decide(String name, String root) {
     String path = top + name.substring(1);
     try {
-      String text = DeepPath.call(FilesAt.AT_FDCWD, path, FilesAt::readLink);
+      String text = DeepPath.call(AtSyscalls.AT_FDCWD, path, AtSyscalls::readLink);
       if (!text.startsWith("/") && (staysBelow(root, name, text) || isAsInOrigin(name, text))) {
         return Optional.empty();
       }
@@ -92,7 +92,7 @@ final class MountLinks {
   }
 
   private Optional<String> decideInMount(String name, String real) throws SystemCallException {
-    if (Caches.isOfOrigin(FilesAt.AT_FDCWD, real)) {
+    if (CacheCopyRules.isOfOrigin(AtSyscalls.AT_FDCWD, real)) {
       remark(name, "leads into a cache, whose origin has the files");
       return Optional.empty();
     }
@@ -103,9 +103,9 @@ final class MountLinks {
         return Optional.empty();
       }
     }
-    FileStat stat = FilesAt.stat(real);
+    FileStat stat = AtSyscalls.stat(real);
     if (isAtOrBelow(top, real) || !(stat.isFile() || stat.isDirectory())) {
-      remark(name, "leads to " + NativeText.shown(real) + ", which is not staged out");
+      remark(name, "leads to " + RawNames.shown(real) + ", which is not staged out");
       return Optional.empty();
     }
     if (stat.isDirectory()) {
@@ -126,7 +126,7 @@ final class MountLinks {
     for (String suffix : DatabaseJournals.SUFFIXES) {
       String path = top + name.substring(1) + suffix;
       if (exists(real + suffix) && !exists(path)) {
-        FilesAt.makeSymlink(real + suffix, FilesAt.AT_FDCWD, path);
+        AtSyscalls.makeSymlink(real + suffix, AtSyscalls.AT_FDCWD, path);
         changes.put(name + suffix, FOLLOWED);
         linked.add(suffix);
       }
@@ -136,7 +136,7 @@ final class MountLinks {
 
   private static boolean exists(String path) {
     try {
-      var _ = FilesAt.stat(path);
+      var _ = AtSyscalls.stat(path);
       return true;
     } catch (SystemCallException e) {
       return e.errno() == Errno.EIO.code();
@@ -146,7 +146,7 @@ final class MountLinks {
   private void remark(String name, String reason) {
     remarks.add(
         "%s%s stays a link into the mount: it %s"
-            .formatted(source.directory(), NativeText.shown(name.substring(1)), reason));
+            .formatted(source.directory(), RawNames.shown(name.substring(1)), reason));
   }
 
   /** A {@code ..} after another name may mean something else in the copy. */
@@ -167,9 +167,9 @@ final class MountLinks {
   /** The link came from there, and means there what it always has. */
   private boolean isAsInOrigin(String name, String text) {
     try {
-      String path = NativeText.of(source.origin()) + name.substring(1);
+      String path = RawNames.of(source.origin()) + name.substring(1);
       return !source.origin().isEmpty()
-          && FilesAt.readLink(FilesAt.AT_FDCWD, path).equals(text)
+          && AtSyscalls.readLink(AtSyscalls.AT_FDCWD, path).equals(text)
           && !isAtOrBelow(realPath(path), mount);
     } catch (SystemCallException e) {
       return false;
@@ -183,9 +183,11 @@ final class MountLinks {
   static String realPath(String path) throws SystemCallException {
     int file =
         DeepPath.call(
-            FilesAt.AT_FDCWD, path, (at, rest) -> FilesAt.open(at, rest, FilesAt.O_PATH, 0));
+            AtSyscalls.AT_FDCWD,
+            path,
+            (at, rest) -> AtSyscalls.open(at, rest, AtSyscalls.O_PATH, 0));
     try {
-      return FilesAt.readLink(FilesAt.AT_FDCWD, "/proc/self/fd/" + file);
+      return AtSyscalls.readLink(AtSyscalls.AT_FDCWD, "/proc/self/fd/" + file);
     } finally {
       LibC.INSTANCE.close(file);
     }

@@ -1,9 +1,9 @@
 package io.regionfs.jobs.agent;
 
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.NativeText;
-import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.RawNames;
+import io.regionfs.base.posix.ShellQuoting;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.base.posix.mounts.MountUsers;
 import io.regionfs.base.threads.DaemonThreads;
@@ -37,7 +37,7 @@ record MountProbe(Path mountPoint) {
       throw new CommandException(
           mountPoint
               + " is not mounted: to mount it again, run: "
-              + ShellWords.command("regionfs", "up", mountPoint));
+              + ShellQuoting.command("regionfs", "up", mountPoint));
     }
   }
 
@@ -89,8 +89,8 @@ record MountProbe(Path mountPoint) {
   /** A line for the user; empty: no file is marked, and programs were told of all lost stores. */
   String lostStores() throws IOException {
     checkMounted();
-    String top = NativeText.of(mountPoint);
-    int root = FilesAt.openDirectory(top);
+    String top = RawNames.of(mountPoint);
+    int root = AtSyscalls.openDirectory(top);
     try {
       LostStores.writeBackAll(root);
       var marked = LostStores.below(root, Exclusions.NONE);

@@ -1,7 +1,7 @@
 package io.regionfs.jobs.agent;
 
 import io.regionfs.base.model.UserInput;
-import io.regionfs.daemon.options.MountWords;
+import io.regionfs.daemon.options.GenericMountOptions;
 import io.regionfs.net.verbs.disni.FabricRequest;
 import io.regionfs.net.verbs.disni.Pinning;
 import io.regionfs.net.verbs.lanes.LaneOptions;
@@ -20,12 +20,12 @@ public record RdmaOptions(Pinning pinning, @Nullable Integer trafficClass) {
    * @throws IllegalArgumentException if the traffic class is wrong
    */
   public static RdmaOptions of(List<String> lists) {
-    Optional<String> trafficClass = MountWords.valueOf("traffic-class", lists);
+    Optional<String> trafficClass = GenericMountOptions.valueOf("traffic-class", lists);
     if (trafficClass.isPresent() && !trafficClass.get().matches("\\+?\\d{1,9}")) {
       throw new IllegalArgumentException("-o traffic_class takes a number from 0 to 255");
     }
     return new RdmaOptions(
-        MountWords.valueOf("pin", lists)
+        GenericMountOptions.valueOf("pin", lists)
             .flatMap(text -> UserInput.choice(text, Pinning.values()))
             .orElse(Pinning.AUTO),
         trafficClass.map(Integer::valueOf).orElse(null));

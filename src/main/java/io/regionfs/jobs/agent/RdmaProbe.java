@@ -2,8 +2,8 @@ package io.regionfs.jobs.agent;
 
 import io.regionfs.base.posix.KernelPage;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
-import io.regionfs.client.Lifetimes;
+import io.regionfs.base.posix.RawMemory;
+import io.regionfs.client.ResourceCloser;
 import io.regionfs.client.RpcTransports;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.net.auth.ClusterSecret;
@@ -12,7 +12,7 @@ import io.regionfs.net.rpc.RpcException;
 import io.regionfs.net.rpc.RpcServer;
 import io.regionfs.net.rpc.RpcTransport;
 import io.regionfs.net.verbs.Access;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.Batch;
 import io.regionfs.net.verbs.Connection;
 import io.regionfs.net.verbs.Fabric;
@@ -52,7 +52,7 @@ final class RdmaProbe implements AutoCloseable {
   private static final Request PING =
       Request.newBuilder().setPing(Ping.getDefaultInstance()).build();
 
-  private final Lifetimes lifetimes = new Lifetimes();
+  private final ResourceCloser closer = new ResourceCloser();
   private final byte[] token;
   private final Fabric fabric;
   private final RpcTransport calls;
@@ -68,14 +68,14 @@ final class RdmaProbe implements AutoCloseable {
     try {
       long own = map();
       long shared = map();
-      Memory.put(shared, this.token, 0, this.token.length);
-      fabric = lifetimes.add("fabric", device.open());
-      local = lifetimes.add("buffer", fabric.register(own, BYTES, Access.LOCAL));
+      RawMemory.put(shared, this.token, 0, this.token.length);
+      fabric = closer.add("fabric", device.open());
+      local = closer.add("buffer", fabric.register(own, BYTES, Access.LOCAL));
       RegisteredMemory memory =
-          lifetimes.add("token", fabric.registerFile(shared, BYTES, Access.REMOTE_WRITE));
+          closer.add("token", fabric.registerFile(shared, BYTES, Access.REMOTE_WRITE));
       FabricListener listener =
-          lifetimes.add("listener", fabric.listen(new InetSocketAddress(device.address(), port)));
-      calls = lifetimes.add("calls", RpcTransports.over(device, ClusterSecret.none()));
+          closer.add("listener", fabric.listen(new InetSocketAddress(device.address(), port)));
+      calls = closer.add("calls", RpcTransports.over(device, ClusterSecret.none()));
       RpcServer server =
           calls.serve(
               new InetSocketAddress(device.address(), callPort),
@@ -86,9 +86,9 @@ final class RdmaProbe implements AutoCloseable {
               server.address().getPort(),
               memory.remoteAddress(),
               memory.remoteKey(),
-              fabric.limits().atomics() != Atomics.NONE);
+              fabric.limits().atomics() != AtomicCapability.NONE);
     } catch (IOException e) {
-      lifetimes.close();
+      closer.close();
       throw e;
     }
   }
@@ -101,8 +101,8 @@ final class RdmaProbe implements AutoCloseable {
       throw new IOException("cannot map memory for the probe (errno " + LibC.errno() + ")");
     }
     AutoCloseable mapping = () -> LibC.INSTANCE.munmap(address, BYTES);
-    var _ = lifetimes.add("mapping", mapping);
-    Memory.fill(address, BYTES, (byte) 0);
+    var _ = closer.add("mapping", mapping);
+    RawMemory.fill(address, BYTES, (byte) 0);
     return address;
   }
 
@@ -145,23 +145,23 @@ final class RdmaProbe implements AutoCloseable {
 
   private void read(Connection connection, AgentCall.LentToken there)
       throws TransferException, InterruptedException {
-    Memory.fill(local.address(), BYTES, (byte) 0);
+    RawMemory.fill(local.address(), BYTES, (byte) 0);
     Batch batch = connection.newBatch();
     batch.read(local.address(), local.localKey(), there.address(), there.key(), BYTES);
     connection.execute(batch, DEADLINE);
     byte[] fetched = new byte[token.length];
-    Memory.get(local.address(), fetched, 0, fetched.length);
+    RawMemory.get(local.address(), fetched, 0, fetched.length);
     require(Arrays.equals(fetched, token));
   }
 
   private void write(Connection connection, long word, int key)
       throws TransferException, InterruptedException {
-    Memory.putLong(cell(0), WRITTEN);
+    RawMemory.putLong(cell(0), WRITTEN);
     Batch batch = connection.newBatch();
     batch.write(cell(0), local.localKey(), word, key, Long.BYTES);
     batch.read(cell(1), local.localKey(), word, key, Long.BYTES);
     connection.execute(batch, DEADLINE);
-    require(Memory.getLong(cell(1)) == WRITTEN);
+    require(RawMemory.getLong(cell(1)) == WRITTEN);
   }
 
   /** Some cards return the old value in the other byte order. */
@@ -171,7 +171,7 @@ final class RdmaProbe implements AutoCloseable {
     batch.compareAndSwap(cell(2), local.localKey(), word, key, WRITTEN, SWAPPED);
     batch.fetchAndAdd(cell(3), local.localKey(), word, key, 1);
     connection.execute(batch, DEADLINE);
-    require(Memory.getLong(cell(2)) == WRITTEN && Memory.getLong(cell(3)) == SWAPPED);
+    require(RawMemory.getLong(cell(2)) == WRITTEN && RawMemory.getLong(cell(3)) == SWAPPED);
   }
 
   private long cell(int number) {
@@ -186,6 +186,6 @@ final class RdmaProbe implements AutoCloseable {
 
   @Override
   public void close() {
-    lifetimes.close();
+    closer.close();
   }
 }

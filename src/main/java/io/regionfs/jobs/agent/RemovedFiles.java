@@ -1,11 +1,11 @@
 package io.regionfs.jobs.agent;
 
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
-import io.regionfs.copy.archive.Caches;
+import io.regionfs.copy.archive.CacheCopyRules;
 import io.regionfs.copy.archive.DeepPath;
 import io.regionfs.copy.archive.EvictionAttributes;
 import io.regionfs.copy.archive.RemovalList;
@@ -76,8 +76,8 @@ final class RemovedFiles {
   /** A listing lacks the origin's files, one of which may have taken the staged-in one's place. */
   private boolean isOfCache(String name) {
     try {
-      String path = NativeText.of(request.from()) + name.substring(1);
-      return DeepPath.call(FilesAt.AT_FDCWD, path, Caches::isOfOrigin);
+      String path = RawNames.of(request.from()) + name.substring(1);
+      return DeepPath.call(AtSyscalls.AT_FDCWD, path, CacheCopyRules::isOfOrigin);
     } catch (SystemCallException e) {
       return e.errno() != Errno.ENOENT.code() && e.errno() != Errno.ENOTDIR.code();
     }
@@ -93,7 +93,7 @@ final class RemovedFiles {
     String parent = TreeCopy.parent(name);
     Boolean known = evicting.get(parent);
     if (known == null) {
-      Path directory = Path.of(request.from() + NativeText.shown(parent.substring(1)));
+      Path directory = Path.of(request.from() + RawNames.shown(parent.substring(1)));
       boolean isThere =
           parent.equals(".") || Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS);
       known =

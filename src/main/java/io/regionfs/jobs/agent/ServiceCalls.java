@@ -6,11 +6,11 @@ import io.regionfs.base.threads.SystemEnvironment;
 import io.regionfs.client.Addresses;
 import io.regionfs.client.RpcTransports;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.admin.ReplicaCalls;
+import io.regionfs.daemon.admin.MetaReplicaClient;
 import io.regionfs.metadata.ClusterNode;
+import io.regionfs.metadata.client.KnownMetaReplicas;
 import io.regionfs.metadata.client.MetadataClient;
 import io.regionfs.metadata.client.MetadataClientOptions;
-import io.regionfs.metadata.client.Replicas;
 import io.regionfs.net.auth.ClusterSecret;
 import io.regionfs.net.rpc.RpcTransport;
 import io.regionfs.net.verbs.disni.FabricRequest;
@@ -42,17 +42,17 @@ record ServiceCalls(ClusterPlan plan, Path secretFile) {
 
   AgentCall.Service state() throws IOException, InterruptedException {
     try (RpcTransport transport = open();
-        ReplicaCalls calls = new ReplicaCalls(transport, addresses())) {
-      List<ReplicaCalls.Answer> answers = committedStatus(calls);
-      ReplicaCalls.Answer leader = ReplicaCalls.needLeader(answers);
+        MetaReplicaClient calls = new MetaReplicaClient(transport, addresses())) {
+      List<MetaReplicaClient.Answer> answers = committedStatus(calls);
+      MetaReplicaClient.Answer leader = MetaReplicaClient.needLeader(answers);
       List<ClusterNode> nodes = livingNodes(transport, leader.address());
       List<String> up = hostsOf(nodes);
       return new AgentCall.Service(
           leader.id(),
-          ReplicaCalls.voters(answers).stream().map(ReplicaAddress::getId).toList(),
+          MetaReplicaClient.voters(answers).stream().map(ReplicaAddress::getId).toList(),
           answers.stream()
               .filter(answer -> answer.reply() != null)
-              .map(ReplicaCalls.Answer::id)
+              .map(MetaReplicaClient.Answer::id)
               .toList(),
           up,
           hostsOf(nodes.stream().filter(ClusterNode::drained).toList()),
@@ -64,9 +64,9 @@ record ServiceCalls(ClusterPlan plan, Path secretFile) {
 
   boolean hasLeader() throws IOException, InterruptedException {
     try (RpcTransport transport = open();
-        ReplicaCalls calls = new ReplicaCalls(transport, addresses())) {
+        MetaReplicaClient calls = new MetaReplicaClient(transport, addresses())) {
       return HostProcesses.await(
-          () -> ReplicaCalls.leader(calls.status()).isPresent(), ELECTION, PAUSE_MILLIS);
+          () -> MetaReplicaClient.leader(calls.status()).isPresent(), ELECTION, PAUSE_MILLIS);
     }
   }
 
@@ -75,16 +75,16 @@ record ServiceCalls(ClusterPlan plan, Path secretFile) {
    * needs the old ones. It appends the final configuration when it applies the joint one. So the
    * voters are committed when the leader has twice applied all that its log had.
    */
-  private static List<ReplicaCalls.Answer> committedStatus(ReplicaCalls calls)
+  private static List<MetaReplicaClient.Answer> committedStatus(MetaReplicaClient calls)
       throws InterruptedException {
     long end = System.nanoTime() + PATIENCE.toNanos();
     AdministrationReply mark = null;
     int passed = 0;
     while (true) {
-      List<ReplicaCalls.Answer> answers = calls.status();
+      List<MetaReplicaClient.Answer> answers = calls.status();
       AdministrationReply now =
-          ReplicaCalls.leader(answers)
-              .map(ReplicaCalls.Answer::reply)
+          MetaReplicaClient.leader(answers)
+              .map(MetaReplicaClient.Answer::reply)
               .filter(reply -> reply.getVotersCount() > 0)
               .orElse(null);
       if (now == null
@@ -102,7 +102,7 @@ record ServiceCalls(ClusterPlan plan, Path secretFile) {
       if (System.nanoTime() - end > 0) {
         throw new CommandException(
             "metadata replica %d leads, but commits nothing"
-                .formatted(ReplicaCalls.needLeader(answers).id()));
+                .formatted(MetaReplicaClient.needLeader(answers).id()));
       }
       TimeUnit.MILLISECONDS.sleep(PAUSE_MILLIS);
     }
@@ -111,7 +111,7 @@ record ServiceCalls(ClusterPlan plan, Path secretFile) {
   /** A new leader does not know whether a host is drained until the host has renewed its lease. */
   private static List<ClusterNode> livingNodes(RpcTransport transport, InetSocketAddress leader)
       throws InterruptedException {
-    try (Replicas replicas = Replicas.at(List.of(leader), transport);
+    try (KnownMetaReplicas replicas = KnownMetaReplicas.at(List.of(leader), transport);
         MetadataClient client =
             new MetadataClient(
                 SystemEnvironment.ofProcess(),
@@ -155,8 +155,8 @@ record ServiceCalls(ClusterPlan plan, Path secretFile) {
           case REMOVED -> Administration.newBuilder().setRemove(replica.id());
         };
     try (RpcTransport transport = open();
-        ReplicaCalls calls = new ReplicaCalls(transport, addresses())) {
-      Optional<ReplicaCalls.Answer> leader = ReplicaCalls.leader(calls.status());
+        MetaReplicaClient calls = new MetaReplicaClient(transport, addresses())) {
+      Optional<MetaReplicaClient.Answer> leader = MetaReplicaClient.leader(calls.status());
       String refusal =
           leader.isEmpty() ? null : calls.command(leader.get().address(), what, LONGEST_CHANGE);
       return refusal == null ? "the leader has changed, or does not answer" : refusal;

@@ -1,11 +1,11 @@
 package io.regionfs.jobs.agent;
 
 import io.regionfs.base.model.Errno;
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.copy.archive.ArchivedFile;
-import io.regionfs.copy.archive.Audience;
 import io.regionfs.copy.archive.DirectorySink;
+import io.regionfs.copy.archive.EffectiveAccess;
 import io.regionfs.copy.archive.copy.HardLinks;
 import io.regionfs.copy.archive.copy.SourceFile;
 import io.regionfs.copy.archive.copy.UnreadableException;
@@ -56,7 +56,7 @@ final class StageInPolicy implements CopyWorker.Policy {
       if (e.errno() != Errno.EEXIST.code()) {
         throw e;
       }
-      FilesAt.remove(place.directory(), place.name(), false);
+      AtSyscalls.remove(place.directory(), place.name(), false);
       worker.make(file, name, place.directory(), links);
     }
     links.onCopied(file.stat(), name, place.directory(), place.name());
@@ -69,12 +69,13 @@ final class StageInPolicy implements CopyWorker.Policy {
   private void copyDirectory(ArchivedFile directory, String name) throws SystemCallException {
     DirectorySink.Place place = worker.target.sink().place(name, true);
     if (!worker.target.isDirectory(name)) {
-      FilesAt.makeDirectory(place.directory(), place.name(), PRIVATE);
+      AtSyscalls.makeDirectory(place.directory(), place.name(), PRIVATE);
     }
-    var _ = Audience.ofSource(directory).giveGroup(place.directory(), place.name());
+    var _ = EffectiveAccess.ofSource(directory).giveGroup(place.directory(), place.name());
     worker.notes.onAttributes(
         name,
-        worker.attributes.apply(directory, Audience.EVERYBODY, place.directory(), place.name()));
+        worker.attributes.apply(
+            directory, EffectiveAccess.EVERYBODY, place.directory(), place.name()));
   }
 
   /** A directory stays if some of its files were copied in time. */

@@ -1,13 +1,13 @@
 package io.regionfs.jobs.agent;
 
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.copy.archive.ArchivedFile;
 import io.regionfs.copy.archive.Attributes;
-import io.regionfs.copy.archive.Audience;
-import io.regionfs.copy.archive.Caches;
+import io.regionfs.copy.archive.CacheCopyRules;
 import io.regionfs.copy.archive.DeepPath;
 import io.regionfs.copy.archive.DirectorySink;
+import io.regionfs.copy.archive.EffectiveAccess;
 import io.regionfs.copy.archive.RemovalList;
 import io.regionfs.copy.archive.copy.HardLinks;
 import io.regionfs.copy.archive.copy.SourceFile;
@@ -39,14 +39,14 @@ final class StageOutDirectories implements CopyWorker.Policy {
    */
   static void keepHiddenNames(String name, TargetTree target, TargetRights rights)
       throws IOException {
-    try (DeepPath at = DeepPath.of(FilesAt.AT_FDCWD, rights.source(name) + "/.")) {
+    try (DeepPath at = DeepPath.of(AtSyscalls.AT_FDCWD, rights.source(name) + "/.")) {
       Set<String> hidden =
-          Caches.isOfOrigin(at.directory(), at.path())
-              ? Caches.hiddenNames(at.directory(), at.path())
+          CacheCopyRules.isOfOrigin(at.directory(), at.path())
+              ? CacheCopyRules.hiddenNames(at.directory(), at.path())
               : Set.of();
       if (!hidden.isEmpty() && target.isDirectory(name)) {
-        Audience source = Audience.ofSource(at.directory(), at.path());
-        Audience reach = rights.reachIn(name);
+        EffectiveAccess source = EffectiveAccess.ofSource(at.directory(), at.path());
+        EffectiveAccess reach = rights.reachIn(name);
         DirectorySink.Place place = target.place(name);
         RemovalList.add(hidden, source, reach, place.directory(), place.name());
       }
@@ -70,7 +70,7 @@ final class StageOutDirectories implements CopyWorker.Policy {
       DirectorySink.Place place = worker.target.place(name);
       return Attributes.applyExceptRights(directory, place.directory(), place.name());
     }
-    Audience reach = worker.rights.reachIn(TreeCopy.parent(name));
+    EffectiveAccess reach = worker.rights.reachIn(TreeCopy.parent(name));
     DirectorySink.Place place = worker.target.place(name);
     return worker.attributes.apply(directory, reach, place.directory(), place.name());
   }

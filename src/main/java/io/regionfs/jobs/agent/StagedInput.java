@@ -1,8 +1,8 @@
 package io.regionfs.jobs.agent;
 
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.NativeText;
-import io.regionfs.copy.archive.FileNames;
+import io.regionfs.base.posix.RawNames;
+import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.daemon.admin.Json;
 import java.util.HashMap;
 import java.util.Map;
@@ -39,7 +39,7 @@ public record StagedInput(String directory, Map<String, Version> versions) {
     if (subdirectory.isEmpty() || directory.isEmpty()) {
       return this;
     }
-    String prefix = "./" + NativeText.of(subdirectory) + "/";
+    String prefix = "./" + RawNames.of(subdirectory) + "/";
     Map<String, Version> part = new HashMap<>();
     versions.forEach((name, version) -> {
       if (name.startsWith(prefix)) {
@@ -64,7 +64,7 @@ public record StagedInput(String directory, Map<String, Version> versions) {
   public Map<String, Version> versionsOf(Stream<String> names) {
     Map<String, Version> some = new HashMap<>();
     names
-        .flatMap(FileNames::upwards)
+        .flatMap(ArchivePaths::upwards)
         .filter(versions::containsKey)
         .forEach(name -> some.put(name, versions.get(name)));
     return some;

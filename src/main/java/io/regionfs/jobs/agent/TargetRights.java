@@ -1,17 +1,17 @@
 package io.regionfs.jobs.agent;
 
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.NativeText;
 import io.regionfs.base.posix.PosixAcl;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
-import io.regionfs.copy.archive.Audience;
-import io.regionfs.copy.archive.Caches;
+import io.regionfs.copy.archive.ArchivePaths;
+import io.regionfs.copy.archive.CacheCopyRules;
 import io.regionfs.copy.archive.DeepPath;
 import io.regionfs.copy.archive.DirectorySink;
-import io.regionfs.copy.archive.FileNames;
+import io.regionfs.copy.archive.EffectiveAccess;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
@@ -19,9 +19,9 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Applies the rule of {@link Audience} to staging. A mode alone does not keep it: the copy may get
- * another group, lose its ACL, or go into a directory that is more open. Names are as in {@link
- * TreeCopy}. For one thread.
+ * Applies the rule of {@link EffectiveAccess} to staging. A mode alone does not keep it: the copy
+ * may get another group, lose its ACL, or go into a directory that is more open. Names are as in
+ * {@link TreeCopy}. For one thread.
  */
 final class TargetRights {
 
@@ -29,7 +29,7 @@ final class TargetRights {
   private final TargetTree target;
 
   /** By directory. */
-  private final Map<String, Audience> reaches = new HashMap<>();
+  private final Map<String, EffectiveAccess> reaches = new HashMap<>();
 
   TargetRights(AgentCall.Copy request, TargetTree target) {
     this.request = request;
@@ -38,12 +38,12 @@ final class TargetRights {
 
   /** The path of a name in the source. */
   String source(String name) {
-    return NativeText.of(request.from()) + name.substring(1);
+    return RawNames.of(request.from()) + name.substring(1);
   }
 
   private <T extends @Nullable Object> T inSource(String name, DeepPath.Call<T> call)
       throws SystemCallException {
-    return DeepPath.call(FilesAt.AT_FDCWD, source(name), call);
+    return DeepPath.call(AtSyscalls.AT_FDCWD, source(name), call);
   }
 
   /**
@@ -55,12 +55,12 @@ final class TargetRights {
   Optional<String> narrow(String name) {
     try {
       if (!target.isDirectory(name)
-          || reachIn(name).equals(Audience.EVERYBODY)
+          || reachIn(name).equals(EffectiveAccess.EVERYBODY)
           || !hasEntryThatRelies(name)) {
         return Optional.empty();
       }
       int old = inTarget(name).mode();
-      Audience reach = reachIn(name);
+      EffectiveAccess reach = reachIn(name);
       DirectorySink.Place place = target.place(name);
       reach.close(place.directory(), place.name());
       reaches.remove(name);
@@ -74,11 +74,11 @@ final class TargetRights {
 
   private boolean hasEntryThatRelies(String name) throws SystemCallException {
     int flags = LibC.O_RDONLY | LibC.O_DIRECTORY;
-    int directory = inSource(name, (parent, path) -> FilesAt.open(parent, path, flags, 0));
+    int directory = inSource(name, (parent, path) -> AtSyscalls.open(parent, path, flags, 0));
     try {
-      for (FilesAt.Entry entry : Caches.list(directory).entries()) {
-        FileStat stat = FilesAt.statIfThere(directory, entry.name());
-        if (stat != null && Audience.reliesOnDirectory(stat.type(), stat.mode())) {
+      for (AtSyscalls.Entry entry : CacheCopyRules.list(directory).entries()) {
+        FileStat stat = AtSyscalls.statIfThere(directory, entry.name());
+        if (stat != null && EffectiveAccess.reliesOnDirectory(stat.type(), stat.mode())) {
           return true;
         }
       }
@@ -97,27 +97,28 @@ final class TargetRights {
    */
   void protect(String name, FileStat source, @Nullable FileStat replaced, int directory)
       throws SystemCallException {
-    Audience reach = reachIn(TreeCopy.parent(name));
+    EffectiveAccess reach = reachIn(TreeCopy.parent(name));
     boolean isFollowed = request.input().follows(name);
     boolean replaces = replaced != null && replaced.isFile() && !isStaged(name);
     if (source.type() == FileStat.SYMLINK
-        || (source.mode() & Audience.NOT_OWNER) == 0
-        || (reach.equals(Audience.EVERYBODY) && !isFollowed && !replaces)) {
+        || (source.mode() & EffectiveAccess.NOT_OWNER) == 0
+        || (reach.equals(EffectiveAccess.EVERYBODY) && !isFollowed && !replaces)) {
       return;
     }
-    String copy = FileNames.last(name);
-    Audience copied = Audience.ofCopy(directory, copy);
+    String copy = ArchivePaths.last(name);
+    EffectiveAccess copied = EffectiveAccess.ofCopy(directory, copy);
     int mode = reach.limit(copied);
     if (isFollowed) {
       mode &= hiding(MountLinks.realPath(source(name))).limit(copied);
     }
     if (replaces) {
-      Audience readers = target.call(name, Audience::ofSource).who(Audience.READ);
-      mode &= readers.limit(Audience.of(FilesAt.stat(directory, copy)));
+      EffectiveAccess readers =
+          target.call(name, EffectiveAccess::ofSource).who(EffectiveAccess.READ);
+      mode &= readers.limit(EffectiveAccess.of(AtSyscalls.stat(directory, copy)));
     }
     try {
       if ((copied.mode() & ~mode) != 0) {
-        FilesAt.setMode(directory, copy, copied.mode() & mode);
+        AtSyscalls.setMode(directory, copy, copied.mode() & mode);
       }
     } catch (SystemCallException e) {
       // A target without modes has refused the first mode too, and the user is warned of that.
@@ -128,14 +129,14 @@ final class TargetRights {
   }
 
   /** The users whom the entries of this directory's copy may admit. */
-  Audience reachIn(String directory) throws SystemCallException {
-    Audience reach = reaches.get(directory);
+  EffectiveAccess reachIn(String directory) throws SystemCallException {
+    EffectiveAccess reach = reaches.get(directory);
     if (reach == null) {
       reach = directory.equals(".") ? aboveTop() : reachIn(TreeCopy.parent(directory));
       FileStat found = target.find(directory).orElse(null);
       if (found != null) {
         if (!hasRightsOfSource(directory, found)) {
-          reach = reach.through(inSource(directory + "/.", Audience::ofSource));
+          reach = reach.through(inSource(directory + "/.", EffectiveAccess::ofSource));
         }
         reach = reach.behind(inTarget(directory));
       }
@@ -144,15 +145,16 @@ final class TargetRights {
     return reach;
   }
 
-  private Audience inTarget(String name) throws SystemCallException {
-    return target.call(name, Audience::ofCopy);
+  private EffectiveAccess inTarget(String name) throws SystemCallException {
+    return target.call(name, EffectiveAccess::ofCopy);
   }
 
   /** Where a directory has come from, it is as open as its owner wants it. */
   private boolean hasRightsOfSource(String name, FileStat found) throws SystemCallException {
     String directory = name + "/."; // it may stand for a link
     return (isStaged(name) && !hasChangedRights(name))
-        || (Audience.of(found).equals(Audience.of(inSource(directory, FilesAt::stat)))
+        || (EffectiveAccess.of(found)
+                .equals(EffectiveAccess.of(inSource(directory, AtSyscalls::stat)))
             && Arrays.equals(
                 inSource(directory, TargetRights::acl), target.call(name, TargetRights::acl)));
   }
@@ -162,7 +164,7 @@ final class TargetRights {
     StagedInput.Version staged = request.input().versions().get(name);
     return staged != null
         && !request.input().follows(name)
-        && !inSource(name, Caches::isOfOrigin)
+        && !inSource(name, CacheCopyRules::isOfOrigin)
         && !inSource(name, (parent, path) -> FileVersions.hasRightsOf(parent, path, staged));
   }
 
@@ -170,34 +172,34 @@ final class TargetRights {
     return request.input().isTarget() && request.input().versions().containsKey(name);
   }
 
-  private Audience aboveTop() throws SystemCallException {
+  private EffectiveAccess aboveTop() throws SystemCallException {
     return request.input().isTarget()
-        ? Audience.EVERYBODY
+        ? EffectiveAccess.EVERYBODY
         : above(MountLinks.realPath(source(".")), "");
   }
 
   /**
    * Who gets through the directories above the file that a link leads to, but not above the link.
    */
-  private Audience hiding(String real) throws SystemCallException {
+  private EffectiveAccess hiding(String real) throws SystemCallException {
     return above(real, MountLinks.realPath(source(".")));
   }
 
   /** The same for the mount's directories above a real path, except those above another one. */
-  private Audience above(String real, String other) throws SystemCallException {
-    Audience reach = Audience.EVERYBODY;
+  private EffectiveAccess above(String real, String other) throws SystemCallException {
+    EffectiveAccess reach = EffectiveAccess.EVERYBODY;
     if (!request.input().mountPoint().isEmpty()) {
-      String mount = MountLinks.realPath(NativeText.of(request.input().mountPoint()));
+      String mount = MountLinks.realPath(RawNames.of(request.input().mountPoint()));
       for (String at = TreeCopy.parent(real);
           MountLinks.isAtOrBelow(at, mount) && !MountLinks.isAtOrBelow(other, at);
           at = TreeCopy.parent(at)) {
-        reach = reach.through(Audience.ofSource(FilesAt.AT_FDCWD, at));
+        reach = reach.through(EffectiveAccess.ofSource(AtSyscalls.AT_FDCWD, at));
       }
     }
     return reach;
   }
 
   private static byte @Nullable [] acl(int directory, String path) throws SystemCallException {
-    return FilesAt.xattr(directory, path, PosixAcl.ACCESS);
+    return AtSyscalls.xattr(directory, path, PosixAcl.ACCESS);
   }
 }

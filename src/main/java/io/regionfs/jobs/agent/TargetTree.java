@@ -1,14 +1,14 @@
 package io.regionfs.jobs.agent;
 
 import io.regionfs.base.model.DatabaseJournals;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
+import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.archive.DeepPath;
 import io.regionfs.copy.archive.DirectorySink;
-import io.regionfs.copy.archive.FileNames;
 import io.regionfs.copy.archive.Progress;
 import io.regionfs.daemon.admin.CommandException;
 import java.util.ArrayList;
@@ -41,9 +41,10 @@ final class TargetTree implements AutoCloseable {
   TargetTree(String directory, boolean isMount) throws SystemCallException {
     top = directory;
     try {
-      String path = NativeText.of(directory) + "/.";
-      var _ = FilesAt.stat(FilesAt.AT_FDCWD, path, true); // NFS forgets entries that are outdated
-      root = FilesAt.open(FilesAt.AT_FDCWD, path, FilesAt.O_PATH, 0);
+      String path = RawNames.of(directory) + "/.";
+      var _ =
+          AtSyscalls.stat(AtSyscalls.AT_FDCWD, path, true); // NFS forgets entries that are outdated
+      root = AtSyscalls.open(AtSyscalls.AT_FDCWD, path, AtSyscalls.O_PATH, 0);
     } catch (SystemCallException e) {
       throw new SystemCallException(e.errno(), directory + ": " + e.getMessage());
     }
@@ -83,7 +84,7 @@ final class TargetTree implements AutoCloseable {
   /** Empty also if one of its parents is no directory. */
   Optional<FileStat> find(String name) {
     try {
-      return Optional.of(call(name, (directory, last) -> FilesAt.stat(directory, last, true)));
+      return Optional.of(call(name, (directory, last) -> AtSyscalls.stat(directory, last, true)));
     } catch (SystemCallException e) {
       return Optional.empty(); // if it is not just missing, writing it fails with the reason
     }
@@ -142,7 +143,7 @@ final class TargetTree implements AutoCloseable {
     }
     try {
       DirectorySink.Place place = place(name);
-      FilesAt.makeDirectory(place.directory(), place.name(), OWNER);
+      AtSyscalls.makeDirectory(place.directory(), place.name(), OWNER);
       done.made().add(name);
     } catch (SystemCallException e) {
       if (find(name).filter(FileStat::isDirectory).isEmpty()) { // else another job was faster
@@ -163,10 +164,10 @@ final class TargetTree implements AutoCloseable {
 
   /** The names in a directory. */
   List<String> entries(String name) throws SystemCallException {
-    int flags = LibC.O_RDONLY | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW;
-    int directory = call(name, (parent, last) -> FilesAt.open(parent, last, flags, 0));
+    int flags = LibC.O_RDONLY | LibC.O_DIRECTORY | AtSyscalls.O_NOFOLLOW;
+    int directory = call(name, (parent, last) -> AtSyscalls.open(parent, last, flags, 0));
     try {
-      return FilesAt.list(directory).stream().map(entry -> name + "/" + entry.name()).toList();
+      return AtSyscalls.list(directory).stream().map(entry -> name + "/" + entry.name()).toList();
     } finally {
       LibC.INSTANCE.close(directory);
     }
@@ -175,11 +176,11 @@ final class TargetTree implements AutoCloseable {
   /** Also from a directory that is read-only. */
   void remove(String name, boolean isDirectory) throws SystemCallException {
     String parent = TreeCopy.parent(name);
-    int mode = FilesAt.stat(place(name).directory(), "").mode();
+    int mode = AtSyscalls.stat(place(name).directory(), "").mode();
     boolean unlocked = (mode & OWNER) != OWNER && trySetMode(parent, mode | OWNER);
     try {
       DirectorySink.Place place = place(name);
-      FilesAt.remove(place.directory(), place.name(), isDirectory);
+      AtSyscalls.remove(place.directory(), place.name(), isDirectory);
     } finally {
       if (unlocked) {
         setMode(parent, mode);
@@ -190,7 +191,8 @@ final class TargetTree implements AutoCloseable {
   /** Replaces a file of the new name, which is in the same directory. */
   void rename(String name, String newName) throws SystemCallException {
     DirectorySink.Place old = place(name);
-    FilesAt.rename(old.directory(), old.name(), old.directory(), FileNames.last(newName), true);
+    AtSyscalls.rename(
+        old.directory(), old.name(), old.directory(), ArchivePaths.last(newName), true);
   }
 
   /** Gives directories the modes that they had before {@link #prepare}, the deepest first. */
@@ -205,7 +207,7 @@ final class TargetTree implements AutoCloseable {
 
   private void setMode(String name, int mode) throws SystemCallException {
     DirectorySink.Place place = place(name);
-    FilesAt.setMode(place.directory(), place.name(), mode & PERMISSIONS);
+    AtSyscalls.setMode(place.directory(), place.name(), mode & PERMISSIONS);
   }
 
   /** Another user's directory may be writable for this one, whatever its owner may do. */

@@ -1,9 +1,9 @@
 package io.regionfs.jobs.agent;
 
 import io.regionfs.base.model.Errno;
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.copy.archive.ChangeTimes;
@@ -12,7 +12,7 @@ import io.regionfs.copy.archive.copy.HardLinks;
 import io.regionfs.copy.archive.copy.UnreadableException;
 import io.regionfs.copy.archive.snapshot.Workers;
 import io.regionfs.daemon.admin.CommandException;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Path;
@@ -168,7 +168,7 @@ public final class TreeCopy {
 
   private static boolean admitsOtherUsers(Path mountPoint) {
     return MountTable.now()
-        .above(Directories.resolved(mountPoint))
+        .above(DefaultDirectories.resolved(mountPoint))
         .filter(mount -> mount.hasOption("allow_other"))
         .isPresent();
   }
@@ -214,12 +214,12 @@ public final class TreeCopy {
 
   void orderChangeTimes(AgentCall.Share copied) throws SystemCallException {
     ChangeTimes.order(
-        NativeText.of(copied.directory()), names(copied.items()), () -> progress.accept(1));
+        RawNames.of(copied.directory()), names(copied.items()), () -> progress.accept(1));
   }
 
   private AgentCall.Copied run(AgentCall.Copy request, PolicyFactory policy, CopyNotes notes)
       throws IOException {
-    int source = FilesAt.openDirectory(NativeText.of(request.from()));
+    int source = AtSyscalls.openDirectory(RawNames.of(request.from()));
     running.incrementAndGet();
     try {
       var _ = inBatches(request.items(), batch -> run(request, source, batch, policy, notes));

@@ -1,11 +1,11 @@
 package io.regionfs.jobs.agent;
 
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawMemory;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.copy.archive.Exclusions;
 import io.regionfs.copy.archive.LostStores;
@@ -66,13 +66,13 @@ final class TreeListing implements NameFinder.Listener {
     if (!Files.isDirectory(Path.of(source.directory()))) {
       throw new CommandException("there is no directory " + source.directory());
     }
-    top = FilesAt.openDirectory(NativeText.of(source.directory()));
+    top = AtSyscalls.openDirectory(RawNames.of(source.directory()));
     try {
       expectsLostStores = source.lastCopy() && writeBackMappings();
       walk(".", source.lastCopy() ? NameFinder.Scope.ofTop(top) : NameFinder.Scope.EVERYTHING);
       Map<String, String> links = source.lastCopy() ? decideLinks() : Map.of();
       if (!withLostStores.isEmpty()) {
-        failures.add(0, LostStores.text(NativeText.of(source.directory()), withLostStores));
+        failures.add(0, LostStores.text(RawNames.of(source.directory()), withLostStores));
       }
       return new AgentCall.Tree(
           List.copyOf(files.values()), directories, failures, links, remarks, vanished);
@@ -110,9 +110,9 @@ final class TreeListing implements NameFinder.Listener {
 
   private void follow(String name, String real, MountLinks links) throws SystemCallException {
     files.remove(name);
-    FileStat stat = FilesAt.stat(real);
+    FileStat stat = AtSyscalls.stat(real);
     if (stat.isFile()) {
-      addFile(name, name, stat, FilesAt.AT_FDCWD, real);
+      addFile(name, name, stat, AtSyscalls.AT_FDCWD, real);
       for (String suffix : links.linkJournals(name, real)) {
         follow(name + suffix, real + suffix, links);
       }
@@ -129,14 +129,15 @@ final class TreeListing implements NameFinder.Listener {
 
   /** Takes the files, and leaves the directories to the walk. */
   @Override
-  public List<FilesAt.Entry> onListed(int descriptor, String name, List<FilesAt.Entry> entries) {
-    List<FilesAt.Entry> subdirectories = new ArrayList<>();
-    for (FilesAt.Entry entry : entries) {
+  public List<AtSyscalls.Entry> onListed(
+      int descriptor, String name, List<AtSyscalls.Entry> entries) {
+    List<AtSyscalls.Entry> subdirectories = new ArrayList<>();
+    for (AtSyscalls.Entry entry : entries) {
       String child = name + "/" + entry.name();
       try {
-        FileStat stat = FilesAt.stat(descriptor, entry.name());
+        FileStat stat = AtSyscalls.stat(descriptor, entry.name());
         if (stat.isDirectory()) {
-          subdirectories.add(new FilesAt.Entry(entry.name(), FileStat.DIRECTORY));
+          subdirectories.add(new AtSyscalls.Entry(entry.name(), FileStat.DIRECTORY));
         } else {
           add(descriptor, entry.name(), child, stat);
         }
@@ -228,7 +229,7 @@ final class TreeListing implements NameFinder.Listener {
 
   private static LostStores.@Nullable Loss lossOf(int directory, String path)
       throws SystemCallException {
-    int file = FilesAt.open(directory, path, LibC.O_RDONLY | LibC.O_NONBLOCK, 0);
+    int file = AtSyscalls.open(directory, path, LibC.O_RDONLY | LibC.O_NONBLOCK, 0);
     try {
       return LostStores.of(file);
     } finally {
@@ -238,14 +239,14 @@ final class TreeListing implements NameFinder.Listener {
 
   /** A file that was lost while it was written looks empty, so its copy would read nothing. */
   private static void readFirstByte(int directory, String path) throws SystemCallException {
-    int file = FilesAt.open(directory, path, LibC.O_RDONLY | LibC.O_NONBLOCK, 0);
-    long buffer = Memory.allocate(1);
+    int file = AtSyscalls.open(directory, path, LibC.O_RDONLY | LibC.O_NONBLOCK, 0);
+    long buffer = RawMemory.allocate(1);
     try {
       if (LibC.INSTANCE.pread(file, buffer, 1, 0) < 0) {
-        throw FilesAt.failure();
+        throw AtSyscalls.failure();
       }
     } finally {
-      Memory.free(buffer);
+      RawMemory.free(buffer);
       LibC.INSTANCE.close(file);
     }
   }

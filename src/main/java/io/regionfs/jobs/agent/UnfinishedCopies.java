@@ -1,12 +1,12 @@
 package io.regionfs.jobs.agent;
 
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.SameBytes;
 import io.regionfs.base.posix.SystemCallException;
-import io.regionfs.copy.archive.FileNames;
-import io.regionfs.copy.archive.StagingDirectory;
+import io.regionfs.copy.archive.ArchivePaths;
+import io.regionfs.copy.archive.PlacementTempDirectory;
 import io.regionfs.copy.archive.copy.HardLinks;
 import io.regionfs.copy.archive.copy.SourceFile;
 import io.regionfs.copy.archive.copy.UnreadableException;
@@ -36,7 +36,7 @@ final class UnfinishedCopies implements CopyWorker.Policy {
   private final Set<String> unfinished = new HashSet<>();
 
   /** Of the last file; the next one is mostly beside it. */
-  private @Nullable StagingDirectory temporary;
+  private @Nullable PlacementTempDirectory temporary;
 
   UnfinishedCopies(CopyWorker worker) {
     this.worker = worker;
@@ -47,7 +47,7 @@ final class UnfinishedCopies implements CopyWorker.Policy {
 
   @Override
   public void copy(List<String> names, HardLinks links) throws IOException {
-    StagingDirectory directory = temporaryBeside(names.getFirst());
+    PlacementTempDirectory directory = temporaryBeside(names.getFirst());
     Map<String, FileStat> sources = new HashMap<>();
     for (String name : names) {
       try (SourceFile file = worker.open(name)) {
@@ -65,12 +65,12 @@ final class UnfinishedCopies implements CopyWorker.Policy {
     replace(names, sources);
     for (String name : names) {
       FileStat source = Objects.requireNonNull(sources.get(name));
-      links.onCopied(source, name, directory.parent(), FileNames.last(name));
+      links.onCopied(source, name, directory.parent(), ArchivePaths.last(name));
     }
   }
 
-  private StagingDirectory temporaryBeside(String name) throws SystemCallException {
-    List<String> parent = FileNames.of(TreeCopy.parent(name));
+  private PlacementTempDirectory temporaryBeside(String name) throws SystemCallException {
+    List<String> parent = ArchivePaths.of(TreeCopy.parent(name));
     if (temporary != null && temporary.serves(parent, Map.of())) {
       return temporary;
     }
@@ -80,20 +80,20 @@ final class UnfinishedCopies implements CopyWorker.Policy {
           Errno.ENOTDIR.code(), target.shown(TreeCopy.parent(name)) + " is no directory");
     }
     int directory = target.place(name).directory();
-    StagingDirectory made =
-        StagingDirectory.in(directory, FileNames.temporaryOfStageOut(), parent, Map.of());
+    PlacementTempDirectory made =
+        PlacementTempDirectory.in(directory, ArchivePaths.temporaryOfStageOut(), parent, Map.of());
     temporary = made;
     worker.attributes.noteExisting(made.descriptor(), ".");
     return made;
   }
 
-  private StagingDirectory temporary() {
+  private PlacementTempDirectory temporary() {
     return Objects.requireNonNull(temporary);
   }
 
   private void giveName(String name) throws SystemCallException {
-    String last = FileNames.last(name);
-    FilesAt.rename(temporary().descriptor(), last, temporary().parent(), last, true);
+    String last = ArchivePaths.last(name);
+    AtSyscalls.rename(temporary().descriptor(), last, temporary().parent(), last, true);
     unfinished.remove(name);
   }
 
@@ -179,11 +179,11 @@ final class UnfinishedCopies implements CopyWorker.Policy {
     if (old == null || isAsStaged(name, old)) {
       return false;
     }
-    FileStat copy = FilesAt.stat(temporary().descriptor(), FileNames.last(name));
+    FileStat copy = AtSyscalls.stat(temporary().descriptor(), ArchivePaths.last(name));
     int order = old.modified().compareTo(copy.modified());
     return order != 0
         && (order > 0 || input.isTarget())
-        && (old.type() != copy.type() || !hasContentsOfCopy(FileNames.last(name), copy));
+        && (old.type() != copy.type() || !hasContentsOfCopy(ArchivePaths.last(name), copy));
   }
 
   /** Follows no symbolic link, and opens only regular files. */
@@ -192,8 +192,8 @@ final class UnfinishedCopies implements CopyWorker.Policy {
     String ours = "/proc/self/fd/" + temporary().descriptor() + "/" + last;
     try {
       return copy.type() == FileStat.SYMLINK
-          ? FilesAt.readLink(FilesAt.AT_FDCWD, theirs)
-              .equals(FilesAt.readLink(FilesAt.AT_FDCWD, ours))
+          ? AtSyscalls.readLink(AtSyscalls.AT_FDCWD, theirs)
+              .equals(AtSyscalls.readLink(AtSyscalls.AT_FDCWD, ours))
           : !copy.isFile() || SameBytes.in(theirs, ours);
     } catch (IOException e) {
       return false; // in doubt, both are kept
@@ -203,11 +203,11 @@ final class UnfinishedCopies implements CopyWorker.Policy {
   /** Removes the files that have not got their names, and the temporary directory. */
   @Override
   public void close() {
-    StagingDirectory directory = temporary;
+    PlacementTempDirectory directory = temporary;
     temporary = null;
     if (directory != null) {
       for (String name : unfinished) {
-        target.sink().discard(name, directory.descriptor(), FileNames.last(name));
+        target.sink().discard(name, directory.descriptor(), ArchivePaths.last(name));
       }
       unfinished.clear();
       directory.remove(target.progress());

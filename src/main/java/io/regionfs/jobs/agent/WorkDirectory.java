@@ -1,12 +1,12 @@
 package io.regionfs.jobs.agent;
 
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.base.posix.DurableFiles;
 import io.regionfs.base.posix.UserLabel;
 import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.admin.Json;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
@@ -142,7 +142,7 @@ public record WorkDirectory(Path path) {
   }
 
   public void make() throws IOException {
-    Directories.makePrivate(path, "give --state-dir");
+    DefaultDirectories.makePrivate(path, "give --state-dir");
     if (!isOurs()) {
       throw new CommandException(path + " is not a private directory of this user: remove it");
     }
@@ -205,7 +205,8 @@ public record WorkDirectory(Path path) {
     if (free < bytes) {
       throw new CommandException(
           "%s has %s free, and %s needs %s: make room there, or give --state-dir"
-              .formatted(path.getParent(), Sizes.format(free), user, Sizes.format(bytes)));
+              .formatted(
+                  path.getParent(), SizeFormat.format(free), user, SizeFormat.format(bytes)));
     }
   }
 

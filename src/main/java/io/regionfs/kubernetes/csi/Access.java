@@ -1,8 +1,8 @@
 package io.regionfs.kubernetes.csi;
 
 import csi.v1.Csi.VolumeCapability;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.mounts.BindMount;
 import java.io.IOException;
 import java.util.List;
@@ -96,7 +96,7 @@ record Access(long flags, @Nullable Integer group) {
     }
     FileStat stat = root.stat();
     if (stat.gid() != group || (stat.mode() & SETGID_AND_GROUP) != SETGID_AND_GROUP) {
-      FilesAt.setOwner(root.descriptor(), ".", -1, group);
+      AtSyscalls.setOwner(root.descriptor(), ".", -1, group);
       root.setMode((stat.mode() & ~FileStat.TYPE) | SETGID_AND_GROUP);
     }
   }

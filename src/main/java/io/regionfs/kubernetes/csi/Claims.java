@@ -1,7 +1,7 @@
 package io.regionfs.kubernetes.csi;
 
 import io.grpc.Status;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.daemon.admin.ControlCommand;
 import java.io.IOException;
@@ -19,11 +19,11 @@ record Claims(HostMount mount, Volumes provisioned) {
 
   /** The caller closes the result. */
   Directory open(String id) throws IOException {
-    if (!Calls.required(id, "volume_id").startsWith("/")) {
+    if (!CsiCallRunner.required(id, "volume_id").startsWith("/")) {
       return provisioned.open(id);
     }
     List<String> names =
-        Stream.of(NativeText.of(id).split("/", -1)).filter(name -> !name.isEmpty()).toList();
+        Stream.of(RawNames.of(id).split("/", -1)).filter(name -> !name.isEmpty()).toList();
     if (names.contains("..") || id.contains("\0")) {
       throw new IllegalArgumentException("a volume's path cannot have '..' or NUL");
     }
@@ -31,7 +31,7 @@ record Claims(HostMount mount, Volumes provisioned) {
       return mount.open(names);
     } catch (SystemCallException e) {
       if (Directory.isMissing(e)) {
-        throw Calls.refusal(
+        throw CsiCallRunner.refusal(
             Status.NOT_FOUND, id + " is no directory in RegionFS, or has a symlink in its path");
       }
       throw e;

@@ -27,7 +27,7 @@ final class ControllerService extends ControllerGrpc.ControllerImplBase {
       List.of(
           RPC.Type.CREATE_DELETE_VOLUME, RPC.Type.EXPAND_VOLUME, RPC.Type.SINGLE_NODE_MULTI_WRITER);
 
-  private final Calls calls = new Calls();
+  private final CsiCallRunner callRunner = new CsiCallRunner();
   private final Claims claims;
 
   ControllerService(Claims claims) {
@@ -38,7 +38,7 @@ final class ControllerService extends ControllerGrpc.ControllerImplBase {
   public void controllerGetCapabilities(
       ControllerGetCapabilitiesRequest request,
       StreamObserver<ControllerGetCapabilitiesResponse> caller) {
-    Calls.answer(
+    CsiCallRunner.answer(
         caller,
         () -> {
           var reply = ControllerGetCapabilitiesResponse.newBuilder();
@@ -51,7 +51,7 @@ final class ControllerService extends ControllerGrpc.ControllerImplBase {
   @Override
   public void createVolume(
       CreateVolumeRequest request, StreamObserver<CreateVolumeResponse> caller) {
-    calls.answerAlone(request.getName(), caller, () -> create(request));
+    callRunner.answerAlone(request.getName(), caller, () -> create(request));
   }
 
   private CreateVolumeResponse create(CreateVolumeRequest request) throws IOException {
@@ -72,7 +72,7 @@ final class ControllerService extends ControllerGrpc.ControllerImplBase {
                 Parameters.ofClass(request.getParametersMap()),
                 "");
     if (range.getLimitBytes() != 0 && bytes > range.getLimitBytes()) {
-      throw Calls.refusal(Status.ALREADY_EXISTS, name + " exists with a larger size");
+      throw CsiCallRunner.refusal(Status.ALREADY_EXISTS, name + " exists with a larger size");
     }
     return CreateVolumeResponse.newBuilder()
         .setVolume(
@@ -86,11 +86,11 @@ final class ControllerService extends ControllerGrpc.ControllerImplBase {
   @Override
   public void deleteVolume(
       DeleteVolumeRequest request, StreamObserver<DeleteVolumeResponse> caller) {
-    calls.answerAlone(
+    callRunner.answerAlone(
         request.getVolumeId(),
         caller,
         () -> {
-          claims.provisioned().delete(Calls.required(request.getVolumeId(), "volume_id"));
+          claims.provisioned().delete(CsiCallRunner.required(request.getVolumeId(), "volume_id"));
           return DeleteVolumeResponse.getDefaultInstance();
         });
   }
@@ -99,11 +99,11 @@ final class ControllerService extends ControllerGrpc.ControllerImplBase {
   public void controllerExpandVolume(
       ControllerExpandVolumeRequest request,
       StreamObserver<ControllerExpandVolumeResponse> caller) {
-    calls.answerAlone(
+    callRunner.answerAlone(
         request.getVolumeId(),
         caller,
         () -> {
-          String id = Calls.required(request.getVolumeId(), "volume_id");
+          String id = CsiCallRunner.required(request.getVolumeId(), "volume_id");
           long bytes =
               claims.provisioned().expand(id, Quantities.within(request.getCapacityRange(), 0));
           return ControllerExpandVolumeResponse.newBuilder().setCapacityBytes(bytes).build();
@@ -114,7 +114,7 @@ final class ControllerService extends ControllerGrpc.ControllerImplBase {
   public void validateVolumeCapabilities(
       ValidateVolumeCapabilitiesRequest request,
       StreamObserver<ValidateVolumeCapabilitiesResponse> caller) {
-    Calls.answer(caller, () -> validate(request));
+    CsiCallRunner.answer(caller, () -> validate(request));
   }
 
   private ValidateVolumeCapabilitiesResponse validate(ValidateVolumeCapabilitiesRequest request)

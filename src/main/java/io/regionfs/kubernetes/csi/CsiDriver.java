@@ -9,9 +9,9 @@ import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.epoll.EpollIoHandler;
 import io.netty.channel.epoll.EpollServerDomainSocketChannel;
 import io.netty.channel.unix.DomainSocketAddress;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -103,7 +103,7 @@ public final class CsiDriver implements AutoCloseable {
     List.of(services).forEach(server::addService);
     servers.add(server.build().start());
     Files.setPosixFilePermissions(bound, PosixFilePermissions.fromString("rw-------"));
-    sockets.put(socket, FilesAt.stat(NativeText.of(bound)).inode());
+    sockets.put(socket, AtSyscalls.stat(RawNames.of(bound)).inode());
     Files.move(bound, socket, StandardCopyOption.ATOMIC_MOVE);
   }
 
@@ -111,7 +111,7 @@ public final class CsiDriver implements AutoCloseable {
   public void close() throws IOException {
     renewals.shutdown();
     for (Map.Entry<Path, Long> socket : sockets.entrySet()) {
-      FileStat found = FilesAt.statIfThere(FilesAt.AT_FDCWD, NativeText.of(socket.getKey()));
+      FileStat found = AtSyscalls.statIfThere(AtSyscalls.AT_FDCWD, RawNames.of(socket.getKey()));
       if (found != null && found.inode() == socket.getValue()) {
         Files.delete(socket.getKey());
       }

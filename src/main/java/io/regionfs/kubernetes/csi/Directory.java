@@ -1,10 +1,10 @@
 package io.regionfs.kubernetes.csi;
 
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -16,10 +16,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * An open directory. Pods may change its contents at any moment, so each step takes one name and
- * follows no symlink. Names are bytes, as in {@link FilesAt}.
+ * follows no symlink. Names are bytes, as in {@link AtSyscalls}.
  */
 record Directory(int descriptor) implements AutoCloseable {
-  private static final int FLAGS = LibC.O_RDONLY | LibC.O_DIRECTORY | FilesAt.O_NOFOLLOW;
+  private static final int FLAGS = LibC.O_RDONLY | LibC.O_DIRECTORY | AtSyscalls.O_NOFOLLOW;
 
   /**
    * Deeper directories are moved up before they are emptied, so that stack and descriptors suffice.
@@ -27,7 +27,7 @@ record Directory(int descriptor) implements AutoCloseable {
   private static final int MOST_DEPTH = 64;
 
   static Directory at(Path path) throws SystemCallException {
-    return new Directory(FilesAt.open(FilesAt.AT_FDCWD, NativeText.of(path), FLAGS, 0));
+    return new Directory(AtSyscalls.open(AtSyscalls.AT_FDCWD, RawNames.of(path), FLAGS, 0));
   }
 
   /** Whether an open has failed because the name leads to no directory. */
@@ -36,13 +36,13 @@ record Directory(int descriptor) implements AutoCloseable {
   }
 
   Directory open(String name) throws SystemCallException {
-    return new Directory(FilesAt.open(descriptor, name, FLAGS, 0));
+    return new Directory(AtSyscalls.open(descriptor, name, FLAGS, 0));
   }
 
   /** As {@link #open}; a missing directory is made, for root only. */
   Directory make(String name) throws SystemCallException {
     try {
-      FilesAt.makeDirectory(descriptor, name, 0700);
+      AtSyscalls.makeDirectory(descriptor, name, 0700);
     } catch (SystemCallException e) {
       if (e.errno() != Errno.EEXIST.code()) {
         throw e;
@@ -52,21 +52,21 @@ record Directory(int descriptor) implements AutoCloseable {
   }
 
   boolean has(String name) throws SystemCallException {
-    return FilesAt.statIfThere(descriptor, name) != null;
+    return AtSyscalls.statIfThere(descriptor, name) != null;
   }
 
   List<String> names() throws SystemCallException {
-    return entries().stream().map(FilesAt.Entry::name).toList();
+    return entries().stream().map(AtSyscalls.Entry::name).toList();
   }
 
-  private List<FilesAt.Entry> entries() throws SystemCallException {
+  private List<AtSyscalls.Entry> entries() throws SystemCallException {
     try (Directory fromStart = open(".")) {
-      return FilesAt.list(fromStart.descriptor);
+      return AtSyscalls.list(fromStart.descriptor);
     }
   }
 
   FileStat stat() throws SystemCallException {
-    return FilesAt.stat(descriptor, "");
+    return AtSyscalls.stat(descriptor, "");
   }
 
   /** Waits until the metadata service knows the directory as it is now, and returns its inode. */
@@ -78,20 +78,20 @@ record Directory(int descriptor) implements AutoCloseable {
   }
 
   @Nullable String attribute(String name) throws SystemCallException {
-    byte[] value = FilesAt.xattr(descriptor, ".", name);
+    byte[] value = AtSyscalls.xattr(descriptor, ".", name);
     return value == null ? null : new String(value, StandardCharsets.UTF_8);
   }
 
   void setAttribute(String name, String value) throws SystemCallException {
-    FilesAt.setXattr(descriptor, ".", name, value.getBytes(StandardCharsets.UTF_8));
+    AtSyscalls.setXattr(descriptor, ".", name, value.getBytes(StandardCharsets.UTF_8));
   }
 
   void setMode(int mode) throws SystemCallException {
-    FilesAt.setMode(descriptor, ".", mode);
+    AtSyscalls.setMode(descriptor, ".", mode);
   }
 
   void removeEmpty(String name) throws SystemCallException {
-    FilesAt.remove(descriptor, name, true);
+    AtSyscalls.remove(descriptor, name, true);
   }
 
   /** Removes everything below this directory. */
@@ -102,7 +102,7 @@ record Directory(int descriptor) implements AutoCloseable {
   }
 
   private void clear(Directory top, int depth) throws SystemCallException {
-    for (FilesAt.Entry entry : entries()) {
+    for (AtSyscalls.Entry entry : entries()) {
       try {
         remove(entry, top, depth);
       } catch (SystemCallException e) {
@@ -113,11 +113,12 @@ record Directory(int descriptor) implements AutoCloseable {
     }
   }
 
-  private void remove(FilesAt.Entry entry, Directory top, int depth) throws SystemCallException {
+  private void remove(AtSyscalls.Entry entry, Directory top, int depth) throws SystemCallException {
     if (entry.type() != FileStat.DIRECTORY) {
-      FilesAt.remove(descriptor, entry.name(), false);
+      AtSyscalls.remove(descriptor, entry.name(), false);
     } else if (depth == MOST_DEPTH) {
-      FilesAt.rename(descriptor, entry.name(), top.descriptor, UUID.randomUUID().toString(), false);
+      AtSyscalls.rename(
+          descriptor, entry.name(), top.descriptor, UUID.randomUUID().toString(), false);
     } else {
       try (Directory below = open(entry.name())) {
         below.clear(top, depth + 1);

@@ -2,12 +2,12 @@ package io.regionfs.kubernetes.csi;
 
 import io.regionfs.base.model.FileHealth;
 import io.regionfs.base.posix.mounts.MountTable;
-import io.regionfs.daemon.admin.Blocked;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.admin.ControlClient;
 import io.regionfs.daemon.admin.ControlCommand;
 import io.regionfs.daemon.admin.HostMessages;
 import io.regionfs.daemon.admin.TreeWalk;
+import io.regionfs.daemon.admin.UnavailablePath;
 import io.regionfs.daemon.admin.UnreadableFiles;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -76,7 +76,7 @@ public record HostMount(Path path, String host, Supplier<ControlClient> control)
   }
 
   /** Finds the files below a directory that lack some of their bytes. Returns what it left out. */
-  public List<Blocked> forEachUnreadable(
+  public List<UnavailablePath> forEachUnreadable(
       long directory, Consumer<UnreadableFiles.Unreadable> each) {
     UnreadableFiles files =
         new UnreadableFiles(
@@ -86,16 +86,16 @@ public record HostMount(Path path, String host, Supplier<ControlClient> control)
                 each.accept(file);
               }
             });
-    List<Blocked> blocked = tree(directory).forEachInode(files::consider);
+    List<UnavailablePath> unavailable = tree(directory).forEachInode(files::consider);
     files.finish();
-    return blocked;
+    return unavailable;
   }
 
   /** How many of them are away, and how many lost. A blocked path counts as one that is away. */
   Map<FileHealth, Long> countUnreadable(Directory directory) throws IOException {
     Map<FileHealth, Long> counts = new EnumMap<>(FileHealth.class);
     forEachUnreadable(directory.commit(), file -> counts.merge(file.health(), 1L, Long::sum))
-        .forEach(blocked -> counts.merge(FileHealth.AWAY, 1L, Long::sum));
+        .forEach(unavailable -> counts.merge(FileHealth.AWAY, 1L, Long::sum));
     return counts;
   }
 }

@@ -25,7 +25,7 @@ final class IdentityService extends IdentityGrpc.IdentityImplBase {
   @Override
   public void getPluginInfo(
       GetPluginInfoRequest request, StreamObserver<GetPluginInfoResponse> caller) {
-    Calls.answer(
+    CsiCallRunner.answer(
         caller,
         () ->
             GetPluginInfoResponse.newBuilder()
@@ -37,7 +37,7 @@ final class IdentityService extends IdentityGrpc.IdentityImplBase {
   @Override
   public void getPluginCapabilities(
       GetPluginCapabilitiesRequest request, StreamObserver<GetPluginCapabilitiesResponse> caller) {
-    Calls.answer(
+    CsiCallRunner.answer(
         caller,
         () ->
             GetPluginCapabilitiesResponse.newBuilder()
@@ -53,7 +53,7 @@ final class IdentityService extends IdentityGrpc.IdentityImplBase {
 
   @Override
   public void probe(ProbeRequest request, StreamObserver<ProbeResponse> caller) {
-    Calls.answer(
+    CsiCallRunner.answer(
         caller, () -> ProbeResponse.newBuilder().setReady(BoolValue.of(mount.isMounted())).build());
   }
 }

@@ -1,7 +1,7 @@
 package io.regionfs.kubernetes.csi;
 
 import io.regionfs.base.model.FileHealth;
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.daemon.admin.ControlCommand;
 import io.regionfs.daemon.admin.QuotaMessages;
@@ -55,7 +55,7 @@ public final class InlineVolumes {
     if (parameters.size() > mostBytes) {
       throw new IllegalArgumentException(
           "a node's inline volumes may have "
-              + Sizes.format(mostBytes)
+              + SizeFormat.format(mostBytes)
               + " together: give a smaller size, or use a claim");
     }
     prepare();

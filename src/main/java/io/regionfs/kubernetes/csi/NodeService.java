@@ -14,7 +14,7 @@ import csi.v1.Csi.NodeUnpublishVolumeResponse;
 import csi.v1.NodeGrpc;
 import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FilesystemStat;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.mounts.BindMount;
@@ -35,7 +35,7 @@ final class NodeService extends NodeGrpc.NodeImplBase {
           RPC.Type.VOLUME_MOUNT_GROUP,
           RPC.Type.SINGLE_NODE_MULTI_WRITER);
 
-  private final Calls calls = new Calls();
+  private final CsiCallRunner callRunner = new CsiCallRunner();
   private final HostMount mount;
   private final Claims claims;
   private final InlineVolumes inline;
@@ -48,13 +48,14 @@ final class NodeService extends NodeGrpc.NodeImplBase {
 
   @Override
   public void nodeGetInfo(NodeGetInfoRequest request, StreamObserver<NodeGetInfoResponse> caller) {
-    Calls.answer(caller, () -> NodeGetInfoResponse.newBuilder().setNodeId(mount.host()).build());
+    CsiCallRunner.answer(
+        caller, () -> NodeGetInfoResponse.newBuilder().setNodeId(mount.host()).build());
   }
 
   @Override
   public void nodeGetCapabilities(
       NodeGetCapabilitiesRequest request, StreamObserver<NodeGetCapabilitiesResponse> caller) {
-    Calls.answer(
+    CsiCallRunner.answer(
         caller,
         () -> {
           var reply = NodeGetCapabilitiesResponse.newBuilder();
@@ -67,11 +68,11 @@ final class NodeService extends NodeGrpc.NodeImplBase {
   @Override
   public void nodePublishVolume(
       NodePublishVolumeRequest request, StreamObserver<NodePublishVolumeResponse> caller) {
-    calls.answerAlone(request.getTargetPath(), caller, () -> publish(request));
+    callRunner.answerAlone(request.getTargetPath(), caller, () -> publish(request));
   }
 
   private NodePublishVolumeResponse publish(NodePublishVolumeRequest request) throws IOException {
-    String id = Calls.required(request.getVolumeId(), "volume_id");
+    String id = CsiCallRunner.required(request.getVolumeId(), "volume_id");
     Path target = target(request.getTargetPath());
     Map<String, String> context = request.getVolumeContextMap();
     Access access =
@@ -103,7 +104,7 @@ final class NodeService extends NodeGrpc.NodeImplBase {
       if (there.stat().filesystem() != volume.stat().filesystem()
           || there.stat().inode() != volume.stat().inode()
           || FilesystemStat.of(there.descriptor()).readOnly() != access.isReadOnly()) {
-        throw Calls.refusal(
+        throw CsiCallRunner.refusal(
             Status.ALREADY_EXISTS, target + " has another volume, or other options");
       }
     }
@@ -112,12 +113,12 @@ final class NodeService extends NodeGrpc.NodeImplBase {
   @Override
   public void nodeUnpublishVolume(
       NodeUnpublishVolumeRequest request, StreamObserver<NodeUnpublishVolumeResponse> caller) {
-    calls.answerAlone(request.getTargetPath(), caller, () -> unpublish(request));
+    callRunner.answerAlone(request.getTargetPath(), caller, () -> unpublish(request));
   }
 
   private NodeUnpublishVolumeResponse unpublish(NodeUnpublishVolumeRequest request)
       throws IOException {
-    String id = Calls.required(request.getVolumeId(), "volume_id");
+    String id = CsiCallRunner.required(request.getVolumeId(), "volume_id");
     Path target = target(request.getTargetPath());
     unmount(target);
     if (Files.isDirectory(target, LinkOption.NOFOLLOW_LINKS)) {
@@ -132,15 +133,15 @@ final class NodeService extends NodeGrpc.NodeImplBase {
   @Override
   public void nodeGetVolumeStats(
       NodeGetVolumeStatsRequest request, StreamObserver<NodeGetVolumeStatsResponse> caller) {
-    Calls.answer(caller, () -> stats(request));
+    CsiCallRunner.answer(caller, () -> stats(request));
   }
 
   private NodeGetVolumeStatsResponse stats(NodeGetVolumeStatsRequest request) throws IOException {
-    String id = Calls.required(request.getVolumeId(), "volume_id");
-    Path path = Path.of(Calls.required(request.getVolumePath(), "volume_path")).normalize();
+    String id = CsiCallRunner.required(request.getVolumeId(), "volume_id");
+    Path path = Path.of(CsiCallRunner.required(request.getVolumePath(), "volume_path")).normalize();
     Path target = canBeTarget(path) ? target(request.getVolumePath()) : path;
     if (!canBeTarget(target) || !MountTable.now().isRegionFs(target)) {
-      throw Calls.refusal(Status.NOT_FOUND, id + " is not published at " + target);
+      throw CsiCallRunner.refusal(Status.NOT_FOUND, id + " is not published at " + target);
     }
     if (isOfEndedMount(target)) {
       return VolumeStats.ofEndedMount();
@@ -160,7 +161,7 @@ final class NodeService extends NodeGrpc.NodeImplBase {
   private static void unmount(Path target) throws IOException {
     while (MountTable.now().isRegionFs(target)) {
       if (LibC.INSTANCE.umount2(target.toString(), LibC.MNT_DETACH) != 0) {
-        throw FilesAt.failure();
+        throw AtSyscalls.failure();
       }
     }
   }
@@ -174,7 +175,7 @@ final class NodeService extends NodeGrpc.NodeImplBase {
    * have ended.
    */
   private Path target(String text) throws IOException {
-    Path path = Path.of(Calls.required(text, "the target's path")).normalize();
+    Path path = Path.of(CsiCallRunner.required(text, "the target's path")).normalize();
     Path parent = path.getParent();
     if (parent == null || !canBeTarget(path)) {
       throw new IllegalArgumentException(

@@ -93,7 +93,8 @@ record Parameters(Map<String, String> values) {
 
   long size() {
     return Quantities.bytes(
-        Calls.required(values.getOrDefault(SIZE, ""), "volumeAttributes.size, such as 1Gi,"));
+        CsiCallRunner.required(
+            values.getOrDefault(SIZE, ""), "volumeAttributes.size, such as 1Gi,"));
   }
 
   void applyTo(Directory directory) throws SystemCallException {

@@ -54,7 +54,7 @@ final class Quantities {
                 ? range.getRequiredBytes()
                 : limit != 0 ? limit / Block.BYTES * Block.BYTES : usual);
     if (limit != 0 && bytes > limit) {
-      throw Calls.refusal(
+      throw CsiCallRunner.refusal(
           Status.OUT_OF_RANGE, "a volume has whole pages, so the limit must be at least " + bytes);
     }
     return bytes;

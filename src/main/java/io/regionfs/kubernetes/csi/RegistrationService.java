@@ -21,7 +21,7 @@ final class RegistrationService extends RegistrationGrpc.RegistrationImplBase {
 
   @Override
   public void getInfo(InfoRequest request, StreamObserver<PluginInfo> caller) {
-    Calls.answer(
+    CsiCallRunner.answer(
         caller,
         () ->
             PluginInfo.newBuilder()
@@ -40,6 +40,6 @@ final class RegistrationService extends RegistrationGrpc.RegistrationImplBase {
     } else {
       LOG.error("The kubelet refuses the driver: {}", request.getError());
     }
-    Calls.answer(caller, RegistrationStatusResponse::getDefaultInstance);
+    CsiCallRunner.answer(caller, RegistrationStatusResponse::getDefaultInstance);
   }
 }

@@ -3,7 +3,7 @@ package io.regionfs.kubernetes.csi;
 import csi.v1.Csi.NodeGetVolumeStatsResponse;
 import csi.v1.Csi.VolumeCondition;
 import csi.v1.Csi.VolumeUsage;
-import io.regionfs.base.model.Counts;
+import io.regionfs.base.model.CountFormat;
 import io.regionfs.base.model.FileHealth;
 import io.regionfs.base.posix.FilesystemStat;
 import io.regionfs.daemon.admin.ControlCommand;
@@ -58,7 +58,7 @@ final class VolumeStats {
         ? ""
         : "%s lost, %s on nodes that are down: see 'regionfs find --lost --away'"
             .formatted(
-                Counts.files(counts.getOrDefault(FileHealth.LOST, 0L)),
-                Counts.files(counts.getOrDefault(FileHealth.AWAY, 0L)));
+                CountFormat.files(counts.getOrDefault(FileHealth.LOST, 0L)),
+                CountFormat.files(counts.getOrDefault(FileHealth.AWAY, 0L)));
   }
 }

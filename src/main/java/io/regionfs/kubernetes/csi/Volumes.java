@@ -1,7 +1,7 @@
 package io.regionfs.kubernetes.csi;
 
 import io.grpc.Status;
-import io.regionfs.base.model.Sizes;
+import io.regionfs.base.model.SizeFormat;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.daemon.admin.ControlCommand;
 import io.regionfs.daemon.admin.Json;
@@ -69,10 +69,10 @@ final class Volumes {
         Directory volume = all.make(name)) {
       Mark found = markOf(volume);
       if (found == null && !volume.names().isEmpty()) {
-        throw Calls.refusal(Status.ALREADY_EXISTS, notOurs(name));
+        throw CsiCallRunner.refusal(Status.ALREADY_EXISTS, notOurs(name));
       }
       if (found != null && (found.bytes < bytes || !found.parameters.equals(parameters.values()))) {
-        throw Calls.refusal(
+        throw CsiCallRunner.refusal(
             Status.ALREADY_EXISTS, name + " exists with a smaller size or other parameters");
       }
       Mark mark = found != null ? found : new Mark(bytes, parameters.values(), target, false);
@@ -80,7 +80,7 @@ final class Volumes {
         volume.setAttribute(MARK, Json.write(mark));
         fill(name, volume, mark);
         volume.setAttribute(MARK, Json.write(mark.with(mark.bytes, true)));
-        LOG.info("Made volume {} of {}", name, Sizes.format(mark.bytes));
+        LOG.info("Made volume {} of {}", name, SizeFormat.format(mark.bytes));
       }
       volume.commit();
       return mark.bytes;
@@ -179,7 +179,7 @@ final class Volumes {
   private Mark require(String name) throws IOException {
     Mark mark = find(name);
     if (mark == null || !mark.complete) {
-      throw Calls.refusal(
+      throw CsiCallRunner.refusal(
           Status.NOT_FOUND,
           "the driver has made no volume '" + name + "' (a static volume's path begins with /)");
     }

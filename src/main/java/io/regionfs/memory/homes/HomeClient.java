@@ -34,7 +34,7 @@ public final class HomeClient {
   /** More are not listed in a request, which has to fit a message. */
   private static final int MOST_AWAITED = 256;
 
-  private final Homes homes;
+  private final HomeRetryExecutor homes;
   private final NodeId self;
   private final long clientId;
 
@@ -48,7 +48,7 @@ public final class HomeClient {
    * @param self this host, if all its reads of bytes that homes expose to this client are followed
    *     by {@link io.regionfs.memory.remote.WriteLeases#settle}; otherwise {@link NodeId#NONE}
    */
-  public HomeClient(Homes homes, NodeId self) {
+  public HomeClient(HomeRetryExecutor homes, NodeId self) {
     this.homes = homes;
     this.self = self;
     this.clientId = homes.environment().random().nextLong();
@@ -184,7 +184,7 @@ public final class HomeClient {
    * A call that keeps its number when it is repeated. It gets a new number only after EAGAIN,
    * because the home has not carried out the call then.
    */
-  private final class NumberedCall implements Homes.Attempt<Reply> {
+  private final class NumberedCall implements HomeRetryExecutor.Attempt<Reply> {
     private final NodeId home;
     private final HomeCall call;
     private final Duration deadline;

@@ -38,7 +38,7 @@ public final class HomeConnection {
   private final Window calls;
   private final Window transfers;
   private final SpareClients spares;
-  private final Patience patience;
+  private final AdaptiveTimeout adaptiveTimeout;
 
   /** So many that each processor can have a read in flight. */
   static int sparesFor(int processors) {
@@ -57,8 +57,8 @@ public final class HomeConnection {
       RpcClient polls,
       List<RpcClient> spares,
       int hosts,
-      Patience patience) {
-    this.patience = patience;
+      AdaptiveTimeout adaptiveTimeout) {
+    this.adaptiveTimeout = adaptiveTimeout;
     this.spares =
         new SpareClients(
             environment,
@@ -82,8 +82,8 @@ public final class HomeConnection {
     return round;
   }
 
-  Patience patience() {
-    return patience;
+  AdaptiveTimeout patience() {
+    return adaptiveTimeout;
   }
 
   RpcClient client() {

@@ -48,7 +48,7 @@ final class HomeConnector implements AutoCloseable {
   private final Fabric fabric;
   private final RpcTransport transport;
   private final RemoteOptions options;
-  private final Patience patience;
+  private final AdaptiveTimeout adaptiveTimeout;
   private final Lock lock;
 
   private volatile @Nullable HomeConnection current;
@@ -103,7 +103,7 @@ final class HomeConnector implements AutoCloseable {
     this.fabric = fabric;
     this.transport = transport;
     this.options = options;
-    this.patience = new Patience(environment, options);
+    this.adaptiveTimeout = new AdaptiveTimeout(environment, options);
   }
 
   boolean isConnected() {
@@ -206,7 +206,7 @@ final class HomeConnector implements AutoCloseable {
                   ? spares
                   : spares.stream().map(spare -> withTicket(spare, connection)).toList(),
               hosts,
-              patience);
+              adaptiveTimeout);
       current = made;
       proven = true;
       return made;
@@ -279,7 +279,7 @@ final class HomeConnector implements AutoCloseable {
     return new LanedConnection(lanes);
   }
 
-  /** As {@link Homes#appendRecordsSince}. */
+  /** As {@link HomeRetryExecutor#appendRecordsSince}. */
   long appendRecordsSince(long nanos) {
     SeenRecords seen = records;
     return seen != null && (seen.since == null || nanos - seen.since > 0) ? seen.mark : 0;

@@ -58,8 +58,8 @@ final class BackupReads {
   }
 
   /** Returns false if the primaries have to be read. */
-  boolean read(long offset, int length, TransferBuffer staging, ReadSink sink) {
-    if (primariesUntil - environment.nanos() > 0 || length > staging.capacity()) {
+  boolean read(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
+    if (primariesUntil - environment.nanos() > 0 || length > bounceBuffer.capacity()) {
       return false;
     }
     long held = lease.getAsLong();
@@ -72,7 +72,7 @@ final class BackupReads {
       if (replicas == null) {
         return stayWithPrimaries();
       }
-      count = ReadSink.readInto(replicas, offset, length, staging);
+      count = ReadSink.readInto(replicas, offset, length, bounceBuffer);
     } catch (PartFailure e) {
       return failed(held, e.failure());
     } catch (FsException e) {
@@ -81,7 +81,7 @@ final class BackupReads {
     if (lease.getAsLong() != held) {
       return false;
     }
-    sink.accept(staging.address(), count);
+    sink.accept(bounceBuffer.address(), count);
     return true;
   }
 

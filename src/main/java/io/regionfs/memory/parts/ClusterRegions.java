@@ -15,8 +15,8 @@ import io.regionfs.base.model.StaleLayoutException;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.memory.ConfirmedLayout;
 import io.regionfs.memory.HostSurvey;
+import io.regionfs.memory.OriginReader;
 import io.regionfs.memory.OriginRegion;
-import io.regionfs.memory.Origins;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.Regions;
 import io.regionfs.memory.SealedCache;
@@ -56,7 +56,7 @@ public final class ClusterRegions implements Regions {
   private final AppendIds appendIds;
   private final HostSurvey survey;
   private volatile @Nullable SealedCache cache;
-  private volatile @Nullable Origins origins;
+  private volatile @Nullable OriginReader originReader;
 
   /** The caller closes the arguments. */
   public ClusterRegions(
@@ -88,14 +88,14 @@ public final class ClusterRegions implements Regions {
   }
 
   /** For a program without a {@link SealedCache}: the files of caches are read by this. */
-  public void loadBy(Origins now) {
-    origins = now;
+  public void loadBy(OriginReader now) {
+    originReader = now;
   }
 
   @Override
   @MustBeClosed
   public Region openSealed(Attributes file) {
-    Origins loader = origins;
+    OriginReader loader = originReader;
     if (loader != null && file.hasOrigin()) {
       return new OriginRegion(file, loader, false);
     }
@@ -389,7 +389,7 @@ public final class ClusterRegions implements Regions {
     SealedCache now = cache;
     return now != null
         ? now.openExactly(file)
-        : new OriginRegion(file, Objects.requireNonNull(origins), true);
+        : new OriginRegion(file, Objects.requireNonNull(originReader), true);
   }
 
   @Override

@@ -3,7 +3,7 @@ package io.regionfs.memory.parts;
 import static io.regionfs.memory.parts.Parts.FIRST;
 
 import io.regionfs.memory.PartWrite.Piece;
-import io.regionfs.memory.Slot;
+import io.regionfs.memory.SlotLayout;
 import java.util.List;
 
 /**
@@ -18,7 +18,7 @@ import java.util.List;
  */
 public final class KnownSize {
   /** Nothing lies below it. */
-  static final KnownSize NONE = new KnownSize(new long[] {Slot.word(0, 0)});
+  static final KnownSize NONE = new KnownSize(new long[] {SlotLayout.word(0, 0)});
 
   /** The size word of each part. That of the first part was read last. */
   private final long[] words;
@@ -37,17 +37,17 @@ public final class KnownSize {
     do { // another thread may have noted an older word meanwhile
       size = parts.size(FIRST);
       words[FIRST] = parts.regions().get(FIRST).sizeWordSeen();
-    } while (words[FIRST] == Slot.UNKNOWN || Slot.sizeOf(words[FIRST]) < size);
+    } while (words[FIRST] == SlotLayout.UNKNOWN || SlotLayout.sizeOf(words[FIRST]) < size);
     return new KnownSize(words);
   }
 
   public long bytes() {
-    return Slot.sizeOf(words[FIRST]);
+    return SlotLayout.sizeOf(words[FIRST]);
   }
 
   /** Whether the file has certainly not shrunk between this reading and a later one. */
   boolean lastedUntil(KnownSize later) {
-    return Slot.epochOf(words[FIRST]) == Slot.epochOf(later.words[FIRST]);
+    return SlotLayout.epochOf(words[FIRST]) == SlotLayout.epochOf(later.words[FIRST]);
   }
 
   /** Whether the parts of pieces that were just transferred show that the file has not shrunk. */
@@ -58,7 +58,7 @@ public final class KnownSize {
       if (!reaches(before, piece) || !reaches(now, piece)) {
         return false;
       }
-      if (Slot.epochOf(before) != Slot.epochOf(now)) {
+      if (SlotLayout.epochOf(before) != SlotLayout.epochOf(now)) {
         return false;
       }
     }
@@ -66,9 +66,9 @@ public final class KnownSize {
   }
 
   private static boolean reaches(long word, Piece piece) {
-    return word != Slot.UNKNOWN
-        && !Slot.isDirect(word)
-        && Slot.sizeOf(word) != SizeChange.IN_DOUBT
-        && Slot.sizeOf(word) >= piece.end();
+    return word != SlotLayout.UNKNOWN
+        && !SlotLayout.isDirect(word)
+        && SlotLayout.sizeOf(word) != SizeChange.IN_DOUBT
+        && SlotLayout.sizeOf(word) >= piece.end();
   }
 }

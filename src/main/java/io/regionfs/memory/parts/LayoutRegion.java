@@ -9,17 +9,17 @@ import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.NotPrimaryException;
 import io.regionfs.base.model.RegionStat;
 import io.regionfs.base.model.RequestProgress;
-import io.regionfs.memory.AppendQuery;
+import io.regionfs.memory.AppendOutcomeQuery;
 import io.regionfs.memory.AttemptGuard;
 import io.regionfs.memory.BackingFile;
 import io.regionfs.memory.ChangedBytes;
-import io.regionfs.memory.Changes;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.Seniority;
 import io.regionfs.memory.TransferBuffer;
 import io.regionfs.memory.WordCall;
 import io.regionfs.memory.WordWatch;
+import io.regionfs.memory.WrittenRanges;
 import java.time.Instant;
 import java.util.BitSet;
 import java.util.List;
@@ -199,12 +199,12 @@ public final class LayoutRegion implements Region {
   }
 
   @Override
-  public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
+  public void read(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
     BackupReads backups = backupReads;
     if (backups == null
         || view.layout.wanted() == 1
-        || !backups.read(offset, length, staging, sink)) {
-      run(0, 0, region -> region.read(offset, length, staging, sink));
+        || !backups.read(offset, length, bounceBuffer, sink)) {
+      run(0, 0, region -> region.read(offset, length, bounceBuffer, sink));
     }
   }
 
@@ -333,11 +333,11 @@ public final class LayoutRegion implements Region {
       long now = regions.environment().nanos();
       if (sentTo != null) {
         elsewhere |= !home.equals(sentTo);
-        return region.findAppend(new AppendQuery(id, sentAt, elsewhere, false));
+        return region.findAppend(new AppendOutcomeQuery(id, sentAt, elsewhere, false));
       }
       return view.layout.wanted() > 1
-              && (now - homeSeenAt > AppendQuery.SAME_HOME_NANOS || region.isDisconnected())
-          ? region.findAppend(new AppendQuery(id, null, false, false))
+              && (now - homeSeenAt > AppendOutcomeQuery.SAME_HOME_NANOS || region.isDisconnected())
+          ? region.findAppend(new AppendOutcomeQuery(id, null, false, false))
           : -1;
     }
   }
@@ -346,7 +346,7 @@ public final class LayoutRegion implements Region {
   private long offsetOf(RequestProgress.Append append) {
     return follow(region ->
         region.findAppend(
-            new AppendQuery(
+            new AppendOutcomeQuery(
                 append.id(), append.since(), append.mayBeElsewhere(view.layout), true)));
   }
 
@@ -367,7 +367,7 @@ public final class LayoutRegion implements Region {
     if (sent == null) {
       return OptionalLong.empty();
     }
-    AppendQuery query = new AppendQuery(sent.id(), sent.since(), false, true);
+    AppendOutcomeQuery query = new AppendOutcomeQuery(sent.id(), sent.since(), false, true);
     return regions.at(sent.host()).findWordChange(inode, sent.host(), query);
   }
 
@@ -454,7 +454,7 @@ public final class LayoutRegion implements Region {
   }
 
   @Override
-  public Changes changesSince(List<Long> version) {
+  public WrittenRanges changesSince(List<Long> version) {
     return follow(region -> region.changesSince(version));
   }
 

@@ -6,10 +6,9 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.RegionStat;
-import io.regionfs.base.posix.Memory;
-import io.regionfs.memory.AppendQuery;
+import io.regionfs.base.posix.RawMemory;
+import io.regionfs.memory.AppendOutcomeQuery;
 import io.regionfs.memory.ChangedBytes;
-import io.regionfs.memory.Changes;
 import io.regionfs.memory.MappedBuffer;
 import io.regionfs.memory.OffsetChecks;
 import io.regionfs.memory.PartWrite.Piece;
@@ -19,6 +18,7 @@ import io.regionfs.memory.RegionCopy;
 import io.regionfs.memory.TransferBuffer;
 import io.regionfs.memory.WordCall;
 import io.regionfs.memory.WordWatch;
+import io.regionfs.memory.WrittenRanges;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -92,14 +92,14 @@ public final class MultipartRegion implements Region {
   }
 
   @Override
-  public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
+  public void read(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
     OffsetChecks.checkOffset(offset);
-    long wanted = offset + Math.min(Math.min(length, staging.capacity()), MAX_SIZE - offset);
+    long wanted = offset + Math.min(Math.min(length, bounceBuffer.capacity()), MAX_SIZE - offset);
     if (parts.layout().partAt(offset) == FIRST && wanted <= parts.layout().runEnd(offset)) {
-      parts.change(FIRST, first -> first.read(offset, length, staging, sink));
+      parts.change(FIRST, first -> first.read(offset, length, bounceBuffer, sink));
       return;
     }
-    MappedBuffer buffer = MappedBuffer.of(staging);
+    MappedBuffer buffer = MappedBuffer.of(bounceBuffer);
     while (true) {
       KnownSize size = sizeFor(wanted);
       long end = Math.max(offset, Math.min(wanted, size.bytes()));
@@ -127,9 +127,9 @@ public final class MultipartRegion implements Region {
         target,
         whole.replacedBy((address, count) -> {
           if (address != target.address()) {
-            Memory.copyWords(address, target.address(), count);
+            RawMemory.copyWords(address, target.address(), count);
           }
-          Memory.fill(target.address() + count, piece.length() - count, (byte) 0);
+          RawMemory.fill(target.address() + count, piece.length() - count, (byte) 0);
         }));
   }
 
@@ -310,7 +310,7 @@ public final class MultipartRegion implements Region {
   }
 
   @Override
-  public long findAppend(AppendQuery query) {
+  public long findAppend(AppendOutcomeQuery query) {
     return parts.ask(FIRST, region -> region.findAppend(query));
   }
 
@@ -365,7 +365,7 @@ public final class MultipartRegion implements Region {
   }
 
   @Override
-  public Changes changesSince(List<Long> version) {
+  public WrittenRanges changesSince(List<Long> version) {
     return parts.changesSince(version);
   }
 

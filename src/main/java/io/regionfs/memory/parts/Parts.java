@@ -3,10 +3,10 @@ package io.regionfs.memory.parts;
 import io.regionfs.base.model.Layout;
 import io.regionfs.base.model.RegionStat;
 import io.regionfs.base.threads.Environment;
-import io.regionfs.memory.Changes;
 import io.regionfs.memory.FanOut;
 import io.regionfs.memory.PartWrite.Piece;
 import io.regionfs.memory.Region;
+import io.regionfs.memory.WrittenRanges;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.LinkedHashMap;
@@ -111,13 +111,13 @@ public record Parts(Environment environment, Layout layout, List<Region> regions
   }
 
   /** As {@link Region#changesSince}. */
-  Changes changesSince(List<Long> version) {
-    List<Changes> all = new ArrayList<>();
+  WrittenRanges changesSince(List<Long> version) {
+    List<WrittenRanges> all = new ArrayList<>();
     for (int part = 0; part < count(); part++) {
       List<Long> own = version.size() == count() ? List.of(version.get(part)) : List.of();
       all.add(ask(part, region -> region.changesSince(own)));
     }
-    return Changes.sum(all);
+    return WrittenRanges.sum(all);
   }
 
   /**

@@ -3,7 +3,7 @@ package io.regionfs.memory.remote;
 import com.google.protobuf.ByteString;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.ChangedBytes;
 import io.regionfs.memory.MappedBuffer.Local;
 import io.regionfs.net.rpc.RpcException;
@@ -139,7 +139,7 @@ final class ForwardedWriter {
 
   static ByteString copyOf(Local local, int length) {
     byte[] data = new byte[length];
-    Memory.get(local.address(), data, 0, length);
+    RawMemory.get(local.address(), data, 0, length);
     return ByteString.copyFrom(data);
   }
 }

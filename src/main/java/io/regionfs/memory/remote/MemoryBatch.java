@@ -1,8 +1,8 @@
 package io.regionfs.memory.remote;
 
-import io.regionfs.base.posix.Memory;
-import io.regionfs.memory.Cards;
-import io.regionfs.memory.Slot;
+import io.regionfs.base.posix.RawMemory;
+import io.regionfs.memory.CardTableLayout;
+import io.regionfs.memory.SlotLayout;
 import io.regionfs.memory.WordCall;
 import io.regionfs.memory.WordChange;
 import io.regionfs.memory.homes.HomeConnection;
@@ -148,7 +148,7 @@ public final class MemoryBatch {
 
   /** The 8 bytes that an operation read, or that an atomic operation replaced. */
   public long old(int operation) {
-    return Memory.getLong(scratch + (long) operation * Long.BYTES);
+    return RawMemory.getLong(scratch + (long) operation * Long.BYTES);
   }
 
   /**
@@ -214,7 +214,7 @@ public final class MemoryBatch {
   }
 
   void old(int operation, long value) {
-    Memory.putLong(scratch + (long) operation * Long.BYTES, value);
+    RawMemory.putLong(scratch + (long) operation * Long.BYTES, value);
   }
 
   long bytesRead() {
@@ -315,7 +315,7 @@ public final class MemoryBatch {
   }
 
   /** Hands the device a mark for each change. It covers the operations that were posted. */
-  void postMarks(Cards cards, Pace pace, Duration deadline) throws TransferException {
+  void postMarks(CardTableLayout cards, Pace pace, Duration deadline) throws TransferException {
     boolean followsMark = false;
     for (int i = 0; i < size; i++) {
       if (changes(i) && length(i) > 0) {
@@ -331,12 +331,12 @@ public final class MemoryBatch {
 
   /** Adds a write of mtime and ctime to the device's batch. */
   void postTimes(RemoteRegionState region, long nanos) {
-    Memory.putLong(scratch + TIMES, nanos);
-    Memory.putLong(scratch + TIMES + Long.BYTES, nanos);
+    RawMemory.putLong(scratch + TIMES, nanos);
+    RawMemory.putLong(scratch + TIMES + Long.BYTES, nanos);
     device.write(
         scratch + TIMES,
         scratchKey,
-        region.slotAddress() + Slot.MTIME,
+        region.slotAddress() + SlotLayout.MTIME,
         region.slotKey(),
         2 * Long.BYTES);
   }

@@ -2,7 +2,7 @@ package io.regionfs.memory.remote;
 
 import io.regionfs.base.model.NodeId;
 import io.regionfs.memory.homes.HomeClient;
-import io.regionfs.memory.homes.Homes;
+import io.regionfs.memory.homes.HomeRetryExecutor;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -15,14 +15,14 @@ import org.jspecify.annotations.Nullable;
  * @param giveUpAfter as in {@link io.regionfs.memory.homes.RemoteOptions}
  */
 record RemoteAccess(
-    Homes homes,
+    HomeRetryExecutor homes,
     HomeClient caller,
     ScratchPool<Workspace> workspaces,
     @Nullable WriteLeases leases,
     @Nullable Duration giveUpAfter,
     Map<NodeId, RemoteWords> words) {
   static RemoteAccess to(
-      Homes homes, ScratchPool<Workspace> workspaces, @Nullable WriteLeases leases) {
+      HomeRetryExecutor homes, ScratchPool<Workspace> workspaces, @Nullable WriteLeases leases) {
     NodeId self = leases == null ? NodeId.NONE : leases.self();
     return new RemoteAccess(
         homes,

@@ -6,16 +6,16 @@ import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NotPrimaryException;
 import io.regionfs.base.model.UnknownAppendException;
 import io.regionfs.base.threads.Environment;
-import io.regionfs.memory.AppendQuery;
+import io.regionfs.memory.AppendOutcomeQuery;
 import io.regionfs.memory.DeferredTurn;
-import io.regionfs.memory.Extension;
+import io.regionfs.memory.ExtendingWrite;
 import io.regionfs.memory.MappedBuffer;
 import io.regionfs.memory.MappedBuffer.Local;
 import io.regionfs.memory.PartWrite;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.TransferBuffer;
 import io.regionfs.memory.homes.HomeClient;
-import io.regionfs.memory.homes.Homes;
+import io.regionfs.memory.homes.HomeRetryExecutor;
 import io.regionfs.proto.Append;
 import io.regionfs.proto.AppendReply;
 import io.regionfs.proto.CommitAppend;
@@ -42,7 +42,7 @@ final class RemoteAppender {
   /** A late answer makes an append seem older than it was, so the home is asked again. */
   private static final int MOST_QUESTIONS = 4;
 
-  private final Homes homes;
+  private final HomeRetryExecutor homes;
   private final Environment environment;
   private final InodeId inode;
   private final RemoteRegion region;
@@ -51,7 +51,7 @@ final class RemoteAppender {
   /** Whether the primary has refused to reserve a range for a turn. */
   private volatile boolean ordered;
 
-  RemoteAppender(Homes homes, InodeId inode, RemoteRegion region, StripeWriter writer) {
+  RemoteAppender(HomeRetryExecutor homes, InodeId inode, RemoteRegion region, StripeWriter writer) {
     this.homes = homes;
     this.environment = homes.environment();
     this.inode = inode;
@@ -86,7 +86,7 @@ final class RemoteAppender {
    * As {@link Region#findAppend}. The home cannot tell for how long the question has been on its
    * way, so only this host can decide whether the home's knowledge reaches back to the append.
    */
-  long find(AppendQuery query) {
+  long find(AppendOutcomeQuery query) {
     try {
       for (int i = 0; i < MOST_QUESTIONS; i++) {
         HomeReply reply = inTurn(question(query), 0);
@@ -110,7 +110,7 @@ final class RemoteAppender {
     }
   }
 
-  private HomeCall.Builder question(AppendQuery query) {
+  private HomeCall.Builder question(AppendOutcomeQuery query) {
     Long beganAt = query.inherited() ? null : query.beganAt();
     return HomeCall.newBuilder()
         .setFindAppend(query.message(environment.nanos()))
@@ -170,12 +170,13 @@ final class RemoteAppender {
   }
 
   /**
-   * As {@link Region#extend(Extension, TransferBuffer, int)}.
+   * As {@link Region#extend(ExtendingWrite, TransferBuffer, int)}.
    *
    * @param turn the token of the reservation that ends with it; 0: none
    */
-  long extend(Extension extension, @Nullable TransferBuffer source, int position, long turn) {
-    int span = extension.span();
+  long extend(
+      ExtendingWrite extendingWrite, @Nullable TransferBuffer source, int position, long turn) {
+    int span = extendingWrite.span();
     Local local = source == null ? null : MappedBuffer.local(source, position, span);
     Store.Builder store = Store.newBuilder();
     if (local != null && span > MAX_INLINE_BYTES) {
@@ -186,10 +187,10 @@ final class RemoteAppender {
     } else if (local != null) {
       store.setData(ForwardedWriter.copyOf(local, span));
     }
-    store.setAppend(false).setOffset(extension.offset()).setEnd(extension.end());
-    store.setId(extension.id()).setTurn(turn);
-    for (int run = 0; run < extension.runs().size(); run++) {
-      store.addRuns(extension.runs().start(run)).addRuns(extension.runs().end(run));
+    store.setAppend(false).setOffset(extendingWrite.offset()).setEnd(extendingWrite.end());
+    store.setId(extendingWrite.id()).setTurn(turn);
+    for (int run = 0; run < extendingWrite.runs().size(); run++) {
+      store.addRuns(extendingWrite.runs().start(run)).addRuns(extendingWrite.runs().end(run));
     }
     HomeCall.Builder call = HomeCall.newBuilder().setStore(store);
     try {
@@ -231,8 +232,9 @@ final class RemoteAppender {
     }
 
     @Override
-    protected long extend(Extension extension, @Nullable TransferBuffer source, int position) {
-      long offset = RemoteAppender.this.extend(extension, source, position, turn.getToken());
+    protected long extend(
+        ExtendingWrite extendingWrite, @Nullable TransferBuffer source, int position) {
+      long offset = RemoteAppender.this.extend(extendingWrite, source, position, turn.getToken());
       ended = true;
       return offset;
     }

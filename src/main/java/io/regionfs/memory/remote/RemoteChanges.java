@@ -3,7 +3,7 @@ package io.regionfs.memory.remote;
 import com.google.protobuf.ByteString;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
-import io.regionfs.memory.Changes;
+import io.regionfs.memory.WrittenRanges;
 import io.regionfs.proto.AskDigests;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.HomeReply;
@@ -17,16 +17,16 @@ final class RemoteChanges {
   private RemoteChanges() {}
 
   /** As {@link io.regionfs.memory.Region#changesSince}. */
-  static Changes since(RemoteRegion region, long version) {
+  static WrittenRanges since(RemoteRegion region, long version) {
     HomeReply reply =
         region.untilAnswered(
             HomeCall.newBuilder().setStat(Ping.getDefaultInstance()).setChangesSince(version));
     if (reply.getVersion() == 0) {
-      return Changes.UNKNOWN;
+      return WrittenRanges.UNKNOWN;
     }
-    return new Changes(
+    return new WrittenRanges(
         List.of(reply.getVersion()),
-        reply.hasChanged() ? Changes.rangesOf(reply.getChanged()) : null);
+        reply.hasChanged() ? WrittenRanges.rangesOf(reply.getChanged()) : null);
   }
 
   /** As {@link io.regionfs.memory.Region#digests}. */

@@ -4,13 +4,13 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.RegionStat;
-import io.regionfs.memory.Cards;
+import io.regionfs.memory.CardTableLayout;
 import io.regionfs.memory.MappedBuffer.Local;
 import io.regionfs.memory.Region;
-import io.regionfs.memory.Slot;
+import io.regionfs.memory.SlotLayout;
 import io.regionfs.memory.WordCall;
 import io.regionfs.memory.homes.HomeConnection;
-import io.regionfs.memory.homes.Homes;
+import io.regionfs.memory.homes.HomeRetryExecutor;
 import io.regionfs.memory.homes.KnownRound;
 import io.regionfs.memory.homes.Pace;
 import io.regionfs.memory.parts.LayoutRegion;
@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * The bytes of a region, for a program that uses them as memory. It reads and writes within the
  * size, and does not extend the region. If the range is known, each operation is one work request,
  * and nothing else is read. So a change cannot find out whether a host follows the region, and
- * always marks its {@link Cards}.
+ * always marks its {@link CardTableLayout}.
  *
  * <p>Why the slot need not be read: a part of the region is known if the home has exposed it and
  * the size, read after that, was beyond it. Before the region shrinks, the home closes all
@@ -80,7 +80,7 @@ public final class RemoteMemory implements AutoCloseable {
 
   private final InodeId inode;
   private final LayoutRegion file;
-  private final Homes homes;
+  private final HomeRetryExecutor homes;
   private final ScratchPool<MemoryBatch> batches;
   private final WordWaits waits;
   private final Set<WordWaits.Wait> ownWaits = ConcurrentHashMap.newKeySet();
@@ -96,7 +96,7 @@ public final class RemoteMemory implements AutoCloseable {
   RemoteMemory(
       InodeId inode,
       LayoutRegion file,
-      Homes homes,
+      HomeRetryExecutor homes,
       ScratchPool<MemoryBatch> batches,
       WordWaits waits) {
     this.waits = waits;
@@ -324,7 +324,7 @@ public final class RemoteMemory implements AutoCloseable {
   /** Returns the size, or fails with ENXIO if it is less than {@code end}. */
   private static long sizeFor(Transfer transfer, long end)
       throws TransferException, RpcException, InterruptedException {
-    long size = Slot.sizeOf(transfer.refreshTo(end));
+    long size = SlotLayout.sizeOf(transfer.refreshTo(end));
     requireWithin(end, size);
     return size;
   }
@@ -361,7 +361,7 @@ public final class RemoteMemory implements AutoCloseable {
       postMarks(at, batch);
       if (stamps) {
         long nanos = TimeUnit.MILLISECONDS.toNanos(now);
-        batch.postTimes(at.region, Slot.after(at.region.ctimeNanos(), nanos));
+        batch.postTimes(at.region, SlotLayout.after(at.region.ctimeNanos(), nanos));
       }
       batch.execute(pace, deadline);
     } catch (TransferException e) {
@@ -385,7 +385,7 @@ public final class RemoteMemory implements AutoCloseable {
   }
 
   private void postMarks(View at, MemoryBatch batch) throws TransferException {
-    Cards cards = at.region.cards();
+    CardTableLayout cards = at.region.cards();
     if (cards != null) {
       batch.postMarks(cards, at.pace(), deadline(batch));
     }

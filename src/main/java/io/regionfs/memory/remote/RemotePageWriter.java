@@ -3,7 +3,7 @@ package io.regionfs.memory.remote;
 import io.regionfs.base.posix.KernelPage;
 import io.regionfs.memory.ChangedBytes;
 import io.regionfs.memory.MappedBuffer.Local;
-import io.regionfs.memory.Slot;
+import io.regionfs.memory.SlotLayout;
 import io.regionfs.net.rpc.RpcException;
 import io.regionfs.net.verbs.TransferException;
 import java.util.ArrayList;
@@ -58,11 +58,11 @@ final class RemotePageWriter {
     boolean done = false;
     while (!done) {
       long end = offset + changed.last();
-      if (word == Slot.UNKNOWN || end > Slot.sizeOf(word)) {
+      if (word == SlotLayout.UNKNOWN || end > SlotLayout.sizeOf(word)) {
         word = transfer.refreshTo(end);
       }
       long seen = overwrite(transfer, word, offset, changed, local);
-      done = Slot.epochOf(seen) == Slot.epochOf(word);
+      done = SlotLayout.epochOf(seen) == SlotLayout.epochOf(word);
       word = seen;
     }
   }
@@ -74,7 +74,7 @@ final class RemotePageWriter {
   private long overwrite(
       Transfer transfer, long word, long offset, ChangedBytes changed, Local local)
       throws TransferException, RpcException, InterruptedException {
-    long end = Math.min(offset + changed.last(), Slot.sizeOf(word));
+    long end = Math.min(offset + changed.last(), SlotLayout.sizeOf(word));
     long from = offset + changed.first();
     if (from >= end) {
       return word;

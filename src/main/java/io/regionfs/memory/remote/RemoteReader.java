@@ -1,7 +1,7 @@
 package io.regionfs.memory.remote;
 
 import io.regionfs.memory.MappedBuffer.Local;
-import io.regionfs.memory.Slot;
+import io.regionfs.memory.SlotLayout;
 import io.regionfs.net.rpc.RpcException;
 import io.regionfs.net.verbs.TransferException;
 
@@ -37,7 +37,7 @@ final class RemoteReader {
       long end = Math.min(wantedEnd, endOf(word));
       ExposureMap map = transfer.exposures();
       boolean known =
-          offset < end && !Slot.mayGoOn(word, wantedEnd) && map.covers(offset, end, false);
+          offset < end && !SlotLayout.mayGoOn(word, wantedEnd) && map.covers(offset, end, false);
       if (!fresh && !known) {
         word = transfer.refreshTo(wantedEnd);
         fresh = true;
@@ -54,17 +54,17 @@ final class RemoteReader {
       transfer.fetch(map, offset, end, local);
       long now = transfer.slotRead();
       long newEnd = Math.min(wantedEnd, endOf(now));
-      boolean sameEpoch = Slot.epochOf(now) == Slot.epochOf(word);
+      boolean sameEpoch = SlotLayout.epochOf(now) == SlotLayout.epochOf(word);
       if (sameEpoch && (fresh || newEnd <= end)) {
         return (int) (end - offset);
       }
 
       word = now;
-      fresh = !Slot.mayGoOn(now, wantedEnd);
+      fresh = !SlotLayout.mayGoOn(now, wantedEnd);
     }
   }
 
   private static long endOf(long word) {
-    return word == Slot.UNKNOWN ? 0 : Slot.sizeOf(word);
+    return word == SlotLayout.UNKNOWN ? 0 : SlotLayout.sizeOf(word);
   }
 }

@@ -9,10 +9,9 @@ import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.RegionStat;
-import io.regionfs.memory.AppendQuery;
+import io.regionfs.memory.AppendOutcomeQuery;
 import io.regionfs.memory.ChangedBytes;
-import io.regionfs.memory.Changes;
-import io.regionfs.memory.Extension;
+import io.regionfs.memory.ExtendingWrite;
 import io.regionfs.memory.MappedBuffer;
 import io.regionfs.memory.MappedBuffer.Local;
 import io.regionfs.memory.OffsetChecks;
@@ -20,13 +19,14 @@ import io.regionfs.memory.PartWrite;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.Region.Turn;
-import io.regionfs.memory.Slot;
+import io.regionfs.memory.SlotLayout;
 import io.regionfs.memory.TransferBuffer;
 import io.regionfs.memory.WordCall;
 import io.regionfs.memory.WordWatch;
+import io.regionfs.memory.WrittenRanges;
 import io.regionfs.memory.homes.HomeClient;
 import io.regionfs.memory.homes.HomeConnection;
-import io.regionfs.memory.homes.Homes;
+import io.regionfs.memory.homes.HomeRetryExecutor;
 import io.regionfs.memory.words.WordMessages;
 import io.regionfs.net.rpc.RpcException;
 import io.regionfs.net.verbs.TransferException;
@@ -64,7 +64,7 @@ final class RemoteRegion implements Region {
   private final CallTarget target;
   private final NodeId home;
   private final RemoteAccess access;
-  private final Homes homes;
+  private final HomeRetryExecutor homes;
   private final HomeClient caller;
   private final Transfer.Source transfers;
   private final RemoteWriter writer;
@@ -201,7 +201,7 @@ final class RemoteRegion implements Region {
     return caller.untilAnswered(home, target.complete(call).build(), deadline(bytes));
   }
 
-  /** As {@link Homes#appendRecordsSince}. */
+  /** As {@link HomeRetryExecutor#appendRecordsSince}. */
   long appendRecordsSince(long nanos) {
     return homes.appendRecordsSince(home, nanos);
   }
@@ -221,7 +221,7 @@ final class RemoteRegion implements Region {
   boolean prepareWrite(long offset, int length) {
     RemoteRegionState known = state;
     if (known != null
-        && offset <= Slot.sizeOf(known.sizeWord())
+        && offset <= SlotLayout.sizeOf(known.sizeWord())
         && known.exposures().covers(offset, offset + length, true)) {
       return true;
     }
@@ -265,9 +265,9 @@ final class RemoteRegion implements Region {
   }
 
   @Override
-  public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
+  public void read(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
     OffsetChecks.checkOffset(offset);
-    MappedBuffer buffer = MappedBuffer.of(staging);
+    MappedBuffer buffer = MappedBuffer.of(bounceBuffer);
     int wanted = (int) Math.min(Math.min(length, buffer.capacity()), MAX_SIZE - offset);
     if (wanted <= 0) {
       sink.accept(buffer.address(), 0);
@@ -379,7 +379,7 @@ final class RemoteRegion implements Region {
   }
 
   @Override
-  public long findAppend(AppendQuery query) {
+  public long findAppend(AppendOutcomeQuery query) {
     return appender.find(query);
   }
 
@@ -421,8 +421,8 @@ final class RemoteRegion implements Region {
   }
 
   @Override
-  public Changes changesSince(List<Long> version) {
-    return RemoteChanges.since(this, Changes.numberOf(version));
+  public WrittenRanges changesSince(List<Long> version) {
+    return RemoteChanges.since(this, WrittenRanges.numberOf(version));
   }
 
   @Override
@@ -449,7 +449,7 @@ final class RemoteRegion implements Region {
   @Override
   public long sizeWordSeen() {
     RemoteRegionState at = state;
-    return at == null ? Slot.UNKNOWN : at.sizeWord();
+    return at == null ? SlotLayout.UNKNOWN : at.sizeWord();
   }
 
   /**
@@ -474,8 +474,8 @@ final class RemoteRegion implements Region {
   }
 
   @Override
-  public long extend(Extension extension, @Nullable TransferBuffer source, int position) {
-    return appender.extend(extension, source, position, 0);
+  public long extend(ExtendingWrite extendingWrite, @Nullable TransferBuffer source, int position) {
+    return appender.extend(extendingWrite, source, position, 0);
   }
 
   /**

@@ -1,8 +1,8 @@
 package io.regionfs.memory.remote;
 
-import io.regionfs.memory.AppendQuery;
-import io.regionfs.memory.Cards;
-import io.regionfs.memory.Slot;
+import io.regionfs.memory.AppendOutcomeQuery;
+import io.regionfs.memory.CardTableLayout;
+import io.regionfs.memory.SlotLayout;
 import io.regionfs.memory.homes.HomeConnection;
 import io.regionfs.memory.remote.ExposureMap.Entry;
 import io.regionfs.proto.Attached;
@@ -30,12 +30,12 @@ final class RemoteRegionState {
   /** The {@link io.regionfs.memory.homes.KnownRound} of the exposures. It is written after them. */
   private volatile long round;
 
-  private volatile long sizeWord = Slot.UNKNOWN;
+  private volatile long sizeWord = SlotLayout.UNKNOWN;
   private volatile long mtimeNanos;
   private volatile long ctimeNanos;
   private volatile long stampedNanos;
   private volatile boolean writtenByHome;
-  private volatile @Nullable Cards cards;
+  private volatile @Nullable CardTableLayout cards;
   private volatile boolean mayNeedCards;
 
   /** The host was the home after this {@code Environment.nanos}. */
@@ -62,7 +62,7 @@ final class RemoteRegionState {
   }
 
   boolean mayBeReplacedAt(long nanos) {
-    return nanos - confirmedAt > AppendQuery.SAME_HOME_NANOS;
+    return nanos - confirmedAt > AppendOutcomeQuery.SAME_HOME_NANOS;
   }
 
   void onConfirmed(long askedAt) {
@@ -127,7 +127,7 @@ final class RemoteRegionState {
     exposures = exposures.without(from, to);
   }
 
-  /** The size word last seen, or {@link Slot#UNKNOWN}. */
+  /** The size word last seen, or {@link SlotLayout#UNKNOWN}. */
   long sizeWord() {
     return sizeWord;
   }
@@ -135,7 +135,7 @@ final class RemoteRegionState {
   /** Whether the region was direct when its size word was last seen. */
   boolean isDirect() {
     long word = sizeWord;
-    return word != Slot.UNKNOWN && Slot.isDirect(word);
+    return word != SlotLayout.UNKNOWN && SlotLayout.isDirect(word);
   }
 
   /**
@@ -145,10 +145,12 @@ final class RemoteRegionState {
   void sizeWord(long word) {
     long before = sizeWord;
     sizeWord = word;
-    if (before != Slot.UNKNOWN
-        && word != Slot.UNKNOWN
-        && Slot.epochOf(before) != Slot.epochOf(word)) {
-      forget(Math.max(0, Math.min(Slot.sizeOf(before), Slot.sizeOf(word)) - 1), Long.MAX_VALUE);
+    if (before != SlotLayout.UNKNOWN
+        && word != SlotLayout.UNKNOWN
+        && SlotLayout.epochOf(before) != SlotLayout.epochOf(word)) {
+      forget(
+          Math.max(0, Math.min(SlotLayout.sizeOf(before), SlotLayout.sizeOf(word)) - 1),
+          Long.MAX_VALUE);
     }
   }
 
@@ -177,7 +179,7 @@ final class RemoteRegionState {
   }
 
   /** Null until this host has asked for them, and if the home has none. */
-  @Nullable Cards cards() {
+  @Nullable CardTableLayout cards() {
     return cards;
   }
 
@@ -186,7 +188,7 @@ final class RemoteRegionState {
     return mayNeedCards;
   }
 
-  void onCards(@Nullable Cards told) {
+  void onCards(@Nullable CardTableLayout told) {
     cards = told;
     mayNeedCards = false; // last, so that a writer who reads this first finds the cards
   }

@@ -9,7 +9,7 @@ import io.regionfs.base.model.Layout;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.RegionStat;
 import io.regionfs.base.threads.Environment;
-import io.regionfs.memory.AppendQuery;
+import io.regionfs.memory.AppendOutcomeQuery;
 import io.regionfs.memory.HostSurvey;
 import io.regionfs.memory.MappedBuffer;
 import io.regionfs.memory.Region;
@@ -17,7 +17,7 @@ import io.regionfs.memory.Regions;
 import io.regionfs.memory.SmallRead;
 import io.regionfs.memory.TransferBuffer;
 import io.regionfs.memory.homes.HomeClient;
-import io.regionfs.memory.homes.Homes;
+import io.regionfs.memory.homes.HomeRetryExecutor;
 import io.regionfs.memory.homes.RemoteOptions;
 import io.regionfs.memory.homes.RemoteTraffic;
 import io.regionfs.memory.parts.ClusterRegions;
@@ -25,8 +25,8 @@ import io.regionfs.memory.parts.LayoutRegion;
 import io.regionfs.memory.words.WordWaiter;
 import io.regionfs.memory.words.WordWaits;
 import io.regionfs.metadata.ClusterNode;
-import io.regionfs.metadata.Messages;
 import io.regionfs.metadata.Metadata;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.net.rpc.Payload;
 import io.regionfs.net.rpc.RpcTransport;
 import io.regionfs.net.verbs.Fabric;
@@ -71,13 +71,13 @@ public final class RemoteRegions implements Regions {
 
   private final Environment environment;
   private final Fabric fabric;
-  private final Homes homes;
+  private final HomeRetryExecutor homes;
 
   /**
    * The connections for writes under a lease. On the others, calls may be waiting until the home
    * has recalled the lease, which in turn waits for the write.
    */
-  private final Homes homesOfLeases;
+  private final HomeRetryExecutor homesOfLeases;
 
   private final HomeClient caller;
   private final ScratchPool<Workspace> workspaces;
@@ -115,8 +115,9 @@ public final class RemoteRegions implements Regions {
     this.environment = environment;
     this.fabric = fabric;
     RemoteTraffic traffic = new RemoteTraffic();
-    this.homes = new Homes(environment, metadata, fabric, transport, options, traffic);
-    this.homesOfLeases = new Homes(environment, metadata, fabric, transport, options, traffic);
+    this.homes = new HomeRetryExecutor(environment, metadata, fabric, transport, options, traffic);
+    this.homesOfLeases =
+        new HomeRetryExecutor(environment, metadata, fabric, transport, options, traffic);
     this.workspaces = new ScratchPool<>(fabric, workspace -> workspace);
     this.access = RemoteAccess.to(homes, workspaces, leases);
     this.plainAccess = RemoteAccess.to(homes, workspaces, null);
@@ -300,11 +301,11 @@ public final class RemoteRegions implements Regions {
   @Override
   public RegionStat stat(InodeId inode, NodeId home) {
     HomeCall call = about(inode).setStat(Ping.getDefaultInstance()).build();
-    return Messages.regionStat(ask(home, call).getStat());
+    return ProtoConversions.regionStat(ask(home, call).getStat());
   }
 
   @Override
-  public OptionalLong findWordChange(InodeId inode, NodeId host, AppendQuery query) {
+  public OptionalLong findWordChange(InodeId inode, NodeId host, AppendOutcomeQuery query) {
     long age = query.message(environment.nanos()).getAgeNanos();
     FindWordChange.Builder find = FindWordChange.newBuilder().setId(query.id()).setAgeNanos(age);
     try {
@@ -438,7 +439,7 @@ public final class RemoteRegions implements Regions {
         });
   }
 
-  /** As {@link Homes#linkTrouble}. */
+  /** As {@link HomeRetryExecutor#linkTrouble}. */
   public String linkTrouble() {
     return homes.linkTrouble();
   }

@@ -3,7 +3,7 @@ package io.regionfs.memory.remote;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.NodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.MappedBuffer;
 import io.regionfs.memory.homes.HomeConnection;
 import io.regionfs.net.verbs.Batch;
@@ -56,7 +56,7 @@ public final class RemoteRing implements AutoCloseable {
     for (int done = 0; done < bytes.length; ) {
       int offset = (int) ((position + done) % ringBytes);
       int length = Math.min(Math.min(bytes.length - done, ringBytes - offset), BUFFER_BYTES - 1);
-      Memory.put(buffer.address(), bytes, done, length);
+      RawMemory.put(buffer.address(), bytes, done, length);
       transfer(place.getAddress() + offset, length);
       done += length;
     }

@@ -5,7 +5,7 @@ import io.regionfs.base.model.FsException;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.memory.MappedBuffer.Local;
 import io.regionfs.memory.Region;
-import io.regionfs.memory.Slot;
+import io.regionfs.memory.SlotLayout;
 import io.regionfs.net.rpc.RpcException;
 import io.regionfs.net.verbs.TransferException;
 import io.regionfs.proto.FurtherStripes;
@@ -57,7 +57,7 @@ final class RemoteWriter {
    */
   static final long MOST_AHEAD = 64L << 20;
 
-  static final long DONE = Slot.UNKNOWN;
+  static final long DONE = SlotLayout.UNKNOWN;
 
   /**
    * Where the last write ended. {@link #sequentialBytes} bytes were written up to there without a
@@ -97,7 +97,7 @@ final class RemoteWriter {
   }
 
   void noEarlierThan(Instant time) {
-    floor.accumulateAndGet(Slot.nanos(time), Math::max);
+    floor.accumulateAndGet(SlotLayout.nanos(time), Math::max);
   }
 
   void piecesOf(long bytes) {
@@ -119,7 +119,7 @@ final class RemoteWriter {
   void write(Transfer transfer, long offset, int length, Local local)
       throws TransferException, RpcException, InterruptedException {
     long word = transfer.region().sizeWord();
-    if (word == Slot.UNKNOWN) {
+    if (word == SlotLayout.UNKNOWN) {
       word = transfer.refresh();
     }
     while (word != DONE) {
@@ -135,10 +135,10 @@ final class RemoteWriter {
   boolean prepare(Transfer transfer, long offset, int length)
       throws TransferException, RpcException, InterruptedException {
     long word = transfer.region().sizeWord();
-    if (word == Slot.UNKNOWN || offset > Slot.sizeOf(word)) {
+    if (word == SlotLayout.UNKNOWN || offset > SlotLayout.sizeOf(word)) {
       word = transfer.refresh();
     }
-    return offset <= Slot.sizeOf(word)
+    return offset <= SlotLayout.sizeOf(word)
         && writable(transfer, offset, offset + length, wantedEnd(word, offset, length)) != null;
   }
 
@@ -151,7 +151,7 @@ final class RemoteWriter {
       throws TransferException, RpcException, InterruptedException {
     long end = offset + length;
     long word = transfer.region().sizeWord();
-    boolean exact = !ahead || word == Slot.UNKNOWN;
+    boolean exact = !ahead || word == SlotLayout.UNKNOWN;
     return writable(transfer, offset, end, exact ? end : wantedEnd(word, offset, length)) != null;
   }
 
@@ -160,7 +160,7 @@ final class RemoteWriter {
       throws TransferException, RpcException, InterruptedException {
     long end = offset + length;
     long word = known;
-    boolean moves = Slot.isDirect(word) && end > Slot.sizeOf(word);
+    boolean moves = SlotLayout.isDirect(word) && end > SlotLayout.sizeOf(word);
     if (moves || transfer.region().isWrittenByHome()) {
       ForwardedWriter.write(transfer, offset, length, local);
       return DONE;
@@ -169,13 +169,13 @@ final class RemoteWriter {
     if (map == null) {
       return transfer.region().isWrittenByHome() ? word : otherWord(transfer, word);
     }
-    if (offset > Slot.sizeOf(word)) {
+    if (offset > SlotLayout.sizeOf(word)) {
       word = growTo(transfer, offset);
-      if (offset > Slot.sizeOf(word) || Slot.isDirect(word)) {
+      if (offset > SlotLayout.sizeOf(word) || SlotLayout.isDirect(word)) {
         return word;
       }
     }
-    if (alone && end <= Slot.sizeOf(word)) {
+    if (alone && end <= SlotLayout.sizeOf(word)) {
       transfer.clear();
       boolean stamped = start(transfer, map, offset, end, local);
       transfer.await();
@@ -197,33 +197,33 @@ final class RemoteWriter {
    */
   long finish(Transfer transfer, long word, long end, int length)
       throws TransferException, RpcException, InterruptedException {
-    boolean grows = end > Slot.sizeOf(word);
+    boolean grows = end > SlotLayout.sizeOf(word);
     long time = timeToWrite(transfer.region());
     if (time != 0) {
       transfer.writeTimes(time);
     }
     boolean swaps = grows && !transfer.region().isSizeSwappedByCall();
     if (swaps) {
-      transfer.swapSize(word, Slot.word(Slot.epochOf(word), end));
+      transfer.swapSize(word, SlotLayout.word(SlotLayout.epochOf(word), end));
     }
     transfer.readSlot();
     transfer.execute(length);
     long seen = transfer.slotRead();
-    long now = Slot.nanos(environment.timeOfDay());
+    long now = SlotLayout.nanos(environment.timeOfDay());
     boolean timesAreOff = time == 0 && needsStamp(transfer.region(), now);
     long found = seen;
     if (swaps) {
       found = grow(transfer, word, end);
     } else if (grows) {
-      found = growByCall(transfer, seen, Slot.epochOf(word), end);
+      found = growByCall(transfer, seen, SlotLayout.epochOf(word), end);
     }
-    if (Slot.epochOf(found) != Slot.epochOf(word)) {
-      transfer.region().forget(Slot.sizeOf(found), Long.MAX_VALUE);
+    if (SlotLayout.epochOf(found) != SlotLayout.epochOf(word)) {
+      transfer.region().forget(SlotLayout.sizeOf(found), Long.MAX_VALUE);
       return found;
     }
     if (timesAreOff) {
       transfer.clear();
-      transfer.writeTimes(Slot.after(transfer.slot(Slot.CTIME), now));
+      transfer.writeTimes(SlotLayout.after(transfer.slot(SlotLayout.CTIME), now));
       transfer.execute(0);
     }
     return DONE;
@@ -241,12 +241,14 @@ final class RemoteWriter {
     long end = offset + length;
     long word = region.sizeWord();
     ExposureMap map = transfer.exposures();
-    if (word == Slot.UNKNOWN || end > Slot.sizeOf(word) || !map.covers(offset, end, true)) {
+    if (word == SlotLayout.UNKNOWN
+        || end > SlotLayout.sizeOf(word)
+        || !map.covers(offset, end, true)) {
       return false;
     }
     transfer.clear();
     if (announced) {
-      transfer.writeWrittenRange(Slot.wantsCopiesWhile(offset, end));
+      transfer.writeWrittenRange(SlotLayout.wantsCopiesWhile(offset, end));
     }
     var _ = start(transfer, map, offset, end, local); // no other host reads meanwhile
     return true;
@@ -266,13 +268,13 @@ final class RemoteWriter {
   }
 
   private boolean isLate(RemoteRegionState region) {
-    return Math.abs(Slot.nanos(environment.timeOfDay()) - region.stampedNanos()) > LATE_NANOS;
+    return Math.abs(SlotLayout.nanos(environment.timeOfDay()) - region.stampedNanos()) > LATE_NANOS;
   }
 
   /** The time of a change that happens now; 0 if mtime is hardly older. */
   private long timeToWrite(RemoteRegionState region) {
-    long now = Slot.nanos(environment.timeOfDay());
-    long time = Slot.after(Math.max(region.ctimeNanos(), floor.get()), now);
+    long now = SlotLayout.nanos(environment.timeOfDay());
+    long time = SlotLayout.after(Math.max(region.ctimeNanos(), floor.get()), now);
     // If the clock is behind the last change, the difference does not tell how old mtime is.
     return time != now || needsStamp(region, now) ? time : 0;
   }
@@ -285,10 +287,12 @@ final class RemoteWriter {
       throws TransferException, InterruptedException {
     long expected = first;
     long old = transfer.oldSizeWord();
-    while (old != expected && Slot.epochOf(old) == Slot.epochOf(first) && Slot.sizeOf(old) < end) {
+    while (old != expected
+        && SlotLayout.epochOf(old) == SlotLayout.epochOf(first)
+        && SlotLayout.sizeOf(old) < end) {
       expected = old;
       transfer.clear();
-      transfer.swapSize(expected, Slot.word(Slot.epochOf(expected), end));
+      transfer.swapSize(expected, SlotLayout.word(SlotLayout.epochOf(expected), end));
       transfer.execute(0);
       old = transfer.oldSizeWord();
     }
@@ -303,7 +307,7 @@ final class RemoteWriter {
    */
   private long growByCall(Transfer transfer, long seen, int epoch, long end)
       throws RpcException, InterruptedException {
-    if (Slot.epochOf(seen) != epoch || Slot.sizeOf(seen) >= end) {
+    if (SlotLayout.epochOf(seen) != epoch || SlotLayout.sizeOf(seen) >= end) {
       return seen;
     }
     Grow.Builder grow =
@@ -320,11 +324,13 @@ final class RemoteWriter {
   private long growTo(Transfer transfer, long offset)
       throws TransferException, RpcException, InterruptedException {
     long word = transfer.refresh();
-    if (offset <= Slot.sizeOf(word)) {
+    if (offset <= SlotLayout.sizeOf(word)) {
       return word;
     }
     Truncate.Builder extension = Truncate.newBuilder().setSize(offset).setExtend(true);
-    var _ = transfer.call(HomeCall.newBuilder().setTruncate(extension), offset - Slot.sizeOf(word));
+    var _ =
+        transfer.call(
+            HomeCall.newBuilder().setTruncate(extension), offset - SlotLayout.sizeOf(word));
     return transfer.refresh();
   }
 
@@ -333,8 +339,8 @@ final class RemoteWriter {
    * change, the time is just after that change.
    */
   void stamp(Transfer transfer) {
-    long now = Slot.nanos(environment.timeOfDay());
-    long nanos = Slot.after(Math.max(transfer.region().ctimeNanos(), floor.get()), now);
+    long now = SlotLayout.nanos(environment.timeOfDay());
+    long nanos = SlotLayout.after(Math.max(transfer.region().ctimeNanos(), floor.get()), now);
     transfer.writeTimes(nanos);
   }
 
@@ -383,7 +389,7 @@ final class RemoteWriter {
   private long wantedEnd(long word, long offset, int length) {
     long end = offset + length;
     long ahead = offset == sequentialEnd ? Math.min(MOST_AHEAD, sequentialBytes) : 0;
-    if (end <= Slot.sizeOf(word) || ahead <= length) {
+    if (end <= SlotLayout.sizeOf(word) || ahead <= length) {
       return end;
     }
     long most = Region.MAX_SIZE - 1;

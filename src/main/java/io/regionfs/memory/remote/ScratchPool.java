@@ -3,8 +3,8 @@ package io.regionfs.memory.remote;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
-import io.regionfs.base.posix.Memory;
-import io.regionfs.memory.Cards;
+import io.regionfs.base.posix.RawMemory;
+import io.regionfs.memory.CardTableLayout;
 import io.regionfs.net.verbs.Access;
 import io.regionfs.net.verbs.Connection;
 import io.regionfs.net.verbs.Fabric;
@@ -57,11 +57,11 @@ final class ScratchPool<T> implements AutoCloseable {
     if (used == slab.capacity()) {
       addSlab();
     }
-    long address = Memory.addressOf(slab) + used;
+    long address = RawMemory.addressOf(slab) + used;
     used += Workspace.BYTES;
     int key = registrations.getLast().localKey();
     return maker.apply(
-        new Workspace(connection.newBatch(), address, Memory.addressOf(slab), key, slab));
+        new Workspace(connection.newBatch(), address, RawMemory.addressOf(slab), key, slab));
   }
 
   @GuardedBy("this")
@@ -69,13 +69,13 @@ final class ScratchPool<T> implements AutoCloseable {
   private void addSlab() {
     ByteBuffer made = ByteBuffer.allocateDirect(SLAB_BYTES);
     try {
-      registrations.add(fabric.register(Memory.addressOf(made), SLAB_BYTES, Access.LOCAL));
+      registrations.add(fabric.register(RawMemory.addressOf(made), SLAB_BYTES, Access.LOCAL));
     } catch (IOException e) {
       throw new FsException(Errno.ENOMEM, String.valueOf(e.getMessage()), e);
     }
-    Memory.fill(Memory.addressOf(made), Cards.MOST_AT_ONCE, (byte) 1);
+    RawMemory.fill(RawMemory.addressOf(made), CardTableLayout.MOST_AT_ONCE, (byte) 1);
     slab = made;
-    used = Cards.MOST_AT_ONCE;
+    used = CardTableLayout.MOST_AT_ONCE;
   }
 
   synchronized void giveBack(T idle) {

@@ -5,11 +5,11 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.SmallRead;
 import io.regionfs.memory.homes.HomeClient;
 import io.regionfs.memory.homes.HomeConnection;
-import io.regionfs.memory.homes.Homes;
+import io.regionfs.memory.homes.HomeRetryExecutor;
 import io.regionfs.net.rpc.Payload;
 import io.regionfs.net.rpc.RpcException;
 import io.regionfs.net.rpc.RpcTransport;
@@ -27,11 +27,11 @@ import org.jspecify.annotations.Nullable;
  * registered memory sends them in its reply. Safe for use by many threads.
  */
 final class SmallFileCalls {
-  private final Homes homes;
+  private final HomeRetryExecutor homes;
   private final HomeClient caller;
   private final KnownCopies copies = new KnownCopies();
 
-  SmallFileCalls(Homes homes, HomeClient caller) {
+  SmallFileCalls(HomeRetryExecutor homes, HomeClient caller) {
     this.homes = homes;
     this.caller = caller;
   }
@@ -48,7 +48,7 @@ final class SmallFileCalls {
         byte[] bytes =
             reply.getInPayload() ? new byte[file.getLength()] : file.getData().toByteArray();
         if (reply.getInPayload()) {
-          Memory.get(payload.address() + offset, bytes, 0, bytes.length);
+          RawMemory.get(payload.address() + offset, bytes, 0, bytes.length);
           offset += bytes.length;
         }
         found.put(new InodeId(file.getInode()), bytes);
@@ -82,7 +82,7 @@ final class SmallFileCalls {
       int length = reply.getInPayload() ? file.getLength() : file.getData().size();
       arrived = length == bytes.capacity();
       if (arrived && !reply.getInPayload()) {
-        Memory.put(bytes.address(), file.getData().toByteArray(), 0, length);
+        RawMemory.put(bytes.address(), file.getData().toByteArray(), 0, length);
       }
     }
     return new SmallRead(arrived, reply.getHoldersList());

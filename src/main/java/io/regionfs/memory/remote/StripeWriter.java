@@ -4,7 +4,7 @@ import io.regionfs.base.model.Layout;
 import io.regionfs.memory.PartWrite;
 import io.regionfs.memory.PartWrite.Piece;
 import io.regionfs.memory.Region;
-import io.regionfs.memory.Slot;
+import io.regionfs.memory.SlotLayout;
 import io.regionfs.net.rpc.RpcException;
 import io.regionfs.net.verbs.TransferException;
 import io.regionfs.proto.FurtherStripes;
@@ -40,11 +40,11 @@ final class StripeWriter {
   boolean tryWrite(Transfer transfer, PartWrite write)
       throws TransferException, RpcException, InterruptedException {
     long word = transfer.region().sizeWord();
-    if (word == Slot.UNKNOWN || !write.follows(Slot.sizeOf(word))) {
+    if (word == SlotLayout.UNKNOWN || !write.follows(SlotLayout.sizeOf(word))) {
       word = transfer.refresh();
     }
-    return !Slot.isDirect(word)
-        && write.follows(Slot.sizeOf(word))
+    return !SlotLayout.isDirect(word)
+        && write.follows(SlotLayout.sizeOf(word))
         && tryStore(transfer, write)
         && writer.finish(transfer, word, write.end(), write.bytes()) == RemoteWriter.DONE;
   }

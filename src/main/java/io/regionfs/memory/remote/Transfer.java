@@ -7,21 +7,21 @@ import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.NotPrimaryException;
 import io.regionfs.base.model.RegionStat;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.AttemptGuard;
 import io.regionfs.memory.BufferTurn;
-import io.regionfs.memory.Cards;
-import io.regionfs.memory.Changes;
-import io.regionfs.memory.Changes.Range;
+import io.regionfs.memory.CardTableLayout;
 import io.regionfs.memory.MappedBuffer.Local;
-import io.regionfs.memory.Slot;
+import io.regionfs.memory.SlotLayout;
+import io.regionfs.memory.WrittenRanges;
+import io.regionfs.memory.WrittenRanges.Range;
 import io.regionfs.memory.homes.HomeClient;
 import io.regionfs.memory.homes.KnownRound;
 import io.regionfs.memory.homes.Pace;
 import io.regionfs.memory.homes.RemoteOptions;
 import io.regionfs.memory.homes.RemoteTraffic;
 import io.regionfs.memory.remote.ExposureMap.Entry;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.net.rpc.Payload;
 import io.regionfs.net.rpc.RpcException;
 import io.regionfs.net.verbs.Batch;
@@ -44,9 +44,10 @@ import org.jspecify.annotations.Nullable;
  * exception, which ends the attempt. Used by one thread.
  *
  * <p>No write escapes the home's log of changes. A batch that stores bytes also marks their {@link
- * Cards}. While this host knows of none, the batch reads the slot after the bytes instead. Either
- * that shows a follower, and a call reports the bytes, or the first follower comes after the bytes
- * and compares all its pages. A batch that fails ends the connection, which the home notices.
+ * CardTableLayout}. While this host knows of none, the batch reads the slot after the bytes
+ * instead. Either that shows a follower, and a call reports the bytes, or the first follower comes
+ * after the bytes and compares all its pages. A batch that fails ends the connection, which the
+ * home notices.
  */
 final class Transfer implements AutoCloseable {
   /**
@@ -61,7 +62,7 @@ final class Transfer implements AutoCloseable {
    * 104  spare (24)
    * </pre>
    */
-  private static final int TIMES = Slot.BYTES;
+  private static final int TIMES = SlotLayout.BYTES;
 
   private static final int OLD_WORD = TIMES + 2 * Long.BYTES;
   private static final int RANGE = OLD_WORD + Long.BYTES;
@@ -147,7 +148,7 @@ final class Transfer implements AutoCloseable {
   /** Adds the marks of the stores so far to the batch, if this host knows the cards. */
   private void mark() {
     if (unmarked != null && !region.mayNeedCards()) {
-      Cards cards = region.cards();
+      CardTableLayout cards = region.cards();
       if (cards != null) {
         work.mark(cards, unmarked.from(), unmarked.to(), false);
       }
@@ -165,7 +166,7 @@ final class Transfer implements AutoCloseable {
   private void afterBatch() throws TransferException, InterruptedException {
     Range stored = unmarked;
     unmarked = null;
-    if (stored == null || slot(Slot.COPY) == 0) {
+    if (stored == null || slot(SlotLayout.COPY) == 0) {
       return;
     }
     boolean reported = false;
@@ -186,44 +187,45 @@ final class Transfer implements AutoCloseable {
    * @param stored what this host has written without marking it
    */
   void askForCards(List<Range> stored) throws RpcException, InterruptedException {
-    HomeReply reply = call(HomeCall.newBuilder().setCards(Changes.message(stored)), 0);
+    HomeReply reply = call(HomeCall.newBuilder().setCards(WrittenRanges.message(stored)), 0);
     CardsPlace place = reply.getCards();
-    region.onCards(reply.hasCards() ? new Cards(place.getAddress(), place.getKey()) : null);
+    region.onCards(
+        reply.hasCards() ? new CardTableLayout(place.getAddress(), place.getKey()) : null);
   }
 
   /** Adds a read of the slot to the batch. Afterwards, {@link #slotRead} evaluates it. */
   void readSlot() {
     mark();
     readsSlot = true;
-    batch.read(scratch, work.key(), region.slotAddress(), region.slotKey(), Slot.BYTES);
+    batch.read(scratch, work.key(), region.slotAddress(), region.slotKey(), SlotLayout.BYTES);
   }
 
   /** A field of the slot that was read. */
   long slot(int field) {
-    return Memory.getLong(scratch + field);
+    return RawMemory.getLong(scratch + field);
   }
 
   /** Adds a write of mtime and ctime to the batch. */
   void writeTimes(long nanos) {
     mark(); // first, because new times make followers ask
     region.onStamping(nanos);
-    Memory.putLong(scratch + TIMES, nanos);
-    Memory.putLong(scratch + TIMES + Long.BYTES, nanos);
+    RawMemory.putLong(scratch + TIMES, nanos);
+    RawMemory.putLong(scratch + TIMES + Long.BYTES, nanos);
     batch.write(
         scratch + TIMES,
         work.key(),
-        region.slotAddress() + Slot.MTIME,
+        region.slotAddress() + SlotLayout.MTIME,
         region.slotKey(),
         2 * Long.BYTES);
   }
 
-  /** Adds a write of {@link Slot#WANTS_COPIES} to the batch. */
+  /** Adds a write of {@link SlotLayout#WANTS_COPIES} to the batch. */
   void writeWrittenRange(long word) {
-    Memory.putLong(scratch + RANGE, word);
+    RawMemory.putLong(scratch + RANGE, word);
     batch.write(
         scratch + RANGE,
         work.key(),
-        region.slotAddress() + Slot.WANTS_COPIES,
+        region.slotAddress() + SlotLayout.WANTS_COPIES,
         region.slotKey(),
         Long.BYTES);
   }
@@ -236,7 +238,7 @@ final class Transfer implements AutoCloseable {
     batch.compareAndSwap(
         scratch + OLD_WORD,
         work.key(),
-        region.slotAddress() + Slot.SIZE,
+        region.slotAddress() + SlotLayout.SIZE,
         region.slotKey(),
         expected,
         value);
@@ -244,7 +246,7 @@ final class Transfer implements AutoCloseable {
 
   /** What the size word was before the swap. */
   long oldSizeWord() {
-    return Memory.getLong(scratch + OLD_WORD);
+    return RawMemory.getLong(scratch + OLD_WORD);
   }
 
   /** As {@link #store}, to an address at the home. */
@@ -312,7 +314,7 @@ final class Transfer implements AutoCloseable {
       clear();
       batch.read(scratch + ROUND, work.key(), round.address(), round.key(), Long.BYTES);
       execute(0);
-      round.onSeen(Memory.getLong(scratch + ROUND), askedAt);
+      round.onSeen(RawMemory.getLong(scratch + ROUND), askedAt);
     }
   }
 
@@ -322,7 +324,8 @@ final class Transfer implements AutoCloseable {
     readSlot();
     execute(0);
     long word = slotRead();
-    if (Slot.stateOf(slot(Slot.STATE)) == Slot.MOVING && source.target().copy() == 0) {
+    if (SlotLayout.stateOf(slot(SlotLayout.STATE)) == SlotLayout.MOVING
+        && source.target().copy() == 0) {
       throw new FsException(Errno.EAGAIN, "another host may be the home of region " + inode());
     }
     return word;
@@ -333,9 +336,9 @@ final class Transfer implements AutoCloseable {
    * the size in the slot may be too small. Then this method asks the home, which updates the slot.
    */
   long refreshTo(long end) throws TransferException, RpcException, InterruptedException {
-    if (!Slot.mayGoOn(region.sizeWord(), end)) {
+    if (!SlotLayout.mayGoOn(region.sizeWord(), end)) {
       long word = refresh();
-      if (!Slot.mayGoOn(word, end)) {
+      if (!SlotLayout.mayGoOn(word, end)) {
         return word;
       }
     }
@@ -346,17 +349,17 @@ final class Transfer implements AutoCloseable {
   RegionStat stat() throws TransferException, RpcException, InterruptedException {
     if (!region.isDirect()) {
       long word = refresh();
-      if (!Slot.isDirect(word)) {
+      if (!SlotLayout.isDirect(word)) {
         return new RegionStat(
-            Slot.sizeOf(word),
-            slot(Slot.ALLOCATED),
-            Slot.instant(slot(Slot.MTIME)),
-            Slot.instant(slot(Slot.CTIME)));
+            SlotLayout.sizeOf(word),
+            slot(SlotLayout.ALLOCATED),
+            SlotLayout.instant(slot(SlotLayout.MTIME)),
+            SlotLayout.instant(slot(SlotLayout.CTIME)));
       }
     }
     HomeReply reply = askStat();
     var _ = sizeWordOf(reply); // shows when the region has ceased to be direct
-    return Messages.regionStat(reply.getStat());
+    return ProtoConversions.regionStat(reply.getStat());
   }
 
   /** Asks the home for the region's size and times. */
@@ -371,7 +374,7 @@ final class Transfer implements AutoCloseable {
     }
     Settle stat = reply.getStat();
     region.sizeWord(reply.getStatSizeWord());
-    region.times(Messages.nanos(stat.getMtime()), Messages.nanos(stat.getCtime()));
+    region.times(ProtoConversions.nanos(stat.getMtime()), ProtoConversions.nanos(stat.getCtime()));
     return reply.getStatSizeWord();
   }
 
@@ -414,19 +417,20 @@ final class Transfer implements AutoCloseable {
   /** Notes what the batch has read from the slot, and returns the size word. */
   long slotRead() throws TransferException {
     boolean isCopyNow =
-        Slot.stateOf(slot(Slot.STATE)) == Slot.IS_COPY && source.target().copy() == 0;
-    if (slot(Slot.INODE) != inode().value() || isCopyNow) {
+        SlotLayout.stateOf(slot(SlotLayout.STATE)) == SlotLayout.IS_COPY
+            && source.target().copy() == 0;
+    if (slot(SlotLayout.INODE) != inode().value() || isCopyNow) {
       throw new TransferException(
           Reason.REMOTE_ACCESS, "the slot of region " + inode() + " is gone");
     }
-    long least = Slot.leastLayoutOf(slot(Slot.STATE));
+    long least = SlotLayout.leastLayoutOf(slot(SlotLayout.STATE));
     if (source.target().layoutVersion() < least) {
       throw new NotPrimaryException(inode(), least);
     }
-    seenCopies = Slot.stateOf(slot(Slot.STATE)) != Slot.ALONE;
-    long word = slot(Slot.SIZE);
+    seenCopies = SlotLayout.stateOf(slot(SlotLayout.STATE)) != SlotLayout.ALONE;
+    long word = slot(SlotLayout.SIZE);
     region.sizeWord(word);
-    region.times(slot(Slot.MTIME), slot(Slot.CTIME));
+    region.times(slot(SlotLayout.MTIME), slot(SlotLayout.CTIME));
     return word;
   }
 
@@ -516,7 +520,7 @@ final class Transfer implements AutoCloseable {
       Entry entry = map.next(position);
       long start = entry == null ? to : Math.min(to, Math.max(entry.offset(), position));
       if (start > position) {
-        Memory.fill(local.address() + (position - from), start - position, (byte) 0);
+        RawMemory.fill(local.address() + (position - from), start - position, (byte) 0);
         holes += start - position;
         position = start;
       } else if (entry != null) {

@@ -2,7 +2,7 @@ package io.regionfs.memory.remote;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.MappedBuffer.Local;
 import io.regionfs.net.rpc.Payload;
 import io.regionfs.net.rpc.RpcException;
@@ -30,7 +30,7 @@ final class WordReader {
       try (Payload words = new Payload(length)) {
         int count = fetch(transfer, from, words);
         long end = Math.max(at, Math.min(wantedEnd, from + count));
-        Memory.copy(words.address() + (at - from), local.address() + (at - offset), end - at);
+        RawMemory.copy(words.address() + (at - from), local.address() + (at - offset), end - at);
         at = end;
         if (count < length) {
           break;
@@ -51,7 +51,7 @@ final class WordReader {
       throw new FsException(Errno.EPROTO, "the home claims to have sent " + count + " bytes");
     }
     if (reply.hasData()) {
-      Memory.put(words.address(), reply.getData().toByteArray(), 0, count);
+      RawMemory.put(words.address(), reply.getData().toByteArray(), 0, count);
     }
     transfer.region().sizeWord(reply.getSizeWord());
     transfer.traffic().calls().read(count);

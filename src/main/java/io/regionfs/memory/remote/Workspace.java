@@ -1,6 +1,6 @@
 package io.regionfs.memory.remote;
 
-import io.regionfs.memory.Cards;
+import io.regionfs.memory.CardTableLayout;
 import io.regionfs.net.verbs.Batch;
 import java.nio.ByteBuffer;
 
@@ -8,7 +8,8 @@ import java.nio.ByteBuffer;
  * What one transfer needs in addition to its data.
  *
  * @param address of {@link #BYTES} of registered memory
- * @param marks the address of {@link Cards#MOST_AT_ONCE} bytes that are not 0, which nobody changes
+ * @param marks the address of {@link CardTableLayout#MOST_AT_ONCE} bytes that are not 0, which
+ *     nobody changes
  * @param key the local key of that memory
  * @param owner keeps that memory from being freed
  */
@@ -21,10 +22,10 @@ record Workspace(Batch batch, long address, long marks, int key, ByteBuffer owne
    * @param followsMark whether the operation before is a mark too. Marks follow their data, but
    *     need no order among themselves
    */
-  void mark(Cards cards, long from, long to, boolean followsMark) {
-    int count = Cards.at(to - 1) - Cards.at(from) + 1;
-    boolean fits = count <= Cards.MOST_AT_ONCE;
-    long first = cards.address() + (fits ? Cards.at(from) : Cards.ANY);
+  void mark(CardTableLayout cards, long from, long to, boolean followsMark) {
+    int count = CardTableLayout.at(to - 1) - CardTableLayout.at(from) + 1;
+    boolean fits = count <= CardTableLayout.MOST_AT_ONCE;
+    long first = cards.address() + (fits ? CardTableLayout.at(from) : CardTableLayout.ANY);
     int length = fits ? count : 1;
     if (followsMark) {
       batch.writePart(marks, key, first, cards.key(), length);

@@ -46,7 +46,7 @@ public final class Backup {
   /**
    * @param number tells the backup from others of the same region at the same host
    * @param stripeBytes as in the layout. No memory is asked for ahead in the stripes of other parts
-   * @param madeUnder {@link FileHomes#lease} from before the backup was made; {@link
+   * @param madeUnder {@link LayoutService#lease} from before the backup was made; {@link
    *     PrimaryReplica#UNKNOWN_LEASE} if it is listed already
    */
   Backup(NodeId host, long number, Region region, long stripeBytes, long madeUnder) {

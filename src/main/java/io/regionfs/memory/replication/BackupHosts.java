@@ -37,7 +37,7 @@ final class BackupHosts implements AutoCloseable {
 
   private final Environment environment;
   private final RemoteRegions others;
-  private final FileHomes homes;
+  private final LayoutService layoutService;
   private final HostSurvey survey;
   private final Supplier<AppendLog> appends;
   private final BackgroundWork drops;
@@ -66,7 +66,7 @@ final class BackupHosts implements AutoCloseable {
   BackupHosts(
       LentMemory memory,
       RemoteRegions others,
-      FileHomes homes,
+      LayoutService layoutService,
       Runnable onIncomplete,
       Runnable onUnchecked,
       Runnable onChanging) {
@@ -78,7 +78,7 @@ final class BackupHosts implements AutoCloseable {
     this.appends = memory::appends;
     this.others = others;
     this.survey = others.newSurvey();
-    this.homes = homes;
+    this.layoutService = layoutService;
     this.buffers = new IdleBuffers(() -> others.newBuffer(BUFFER_BYTES), MOST_IDLE_BUFFERS);
   }
 
@@ -86,8 +86,8 @@ final class BackupHosts implements AutoCloseable {
     return environment;
   }
 
-  FileHomes homes() {
-    return homes;
+  LayoutService homes() {
+    return layoutService;
   }
 
   HostSurvey survey() {
@@ -95,7 +95,7 @@ final class BackupHosts implements AutoCloseable {
   }
 
   LayoutSteps steps() {
-    return new LayoutSteps(homes);
+    return new LayoutSteps(layoutService);
   }
 
   HomeReply handOver(InodeId inode, NodeId primary, HandOver step, Duration deadline) {
@@ -114,7 +114,7 @@ final class BackupHosts implements AutoCloseable {
   Backup make(InodeId inode, NodeId host, long stripeBytes, long lease, long fillBytes) {
     long number = newNumber();
     try {
-      others.makeCopy(inode, host, number, homes.self(), fillBytes);
+      others.makeCopy(inode, host, number, layoutService.self(), fillBytes);
     } catch (FsException e) {
       if (e.errno() == Errno.ENOSPC) {
         refusals.put(host, new Refusal(fillBytes, environment.nanos()));
@@ -144,7 +144,8 @@ final class BackupHosts implements AutoCloseable {
   @SuppressWarnings("MustBeClosedChecker") // closed when the backup is given up
   Adopted adopt(InodeId inode, NodeId host, long size, long stripeBytes) {
     long number = newNumber();
-    AdoptCopy ask = AdoptCopy.newBuilder().setHome(homes.self().value()).setSize(size).build();
+    AdoptCopy ask =
+        AdoptCopy.newBuilder().setHome(layoutService.self().value()).setSize(size).build();
     CopyAdopted state = others.adoptCopy(inode, host, number, ask);
     Backup backup =
         new Backup(
@@ -192,7 +193,7 @@ final class BackupHosts implements AutoCloseable {
 
   /** As {@link RemoteRegions#findMissing}. */
   HomeReply findMissing(List<InodeId> inodes, NodeId primary) {
-    return others.findMissing(inodes, primary, homes.self());
+    return others.findMissing(inodes, primary, layoutService.self());
   }
 
   /** As {@link RemoteRegions#tryMakeGiveUp}. */
@@ -202,9 +203,11 @@ final class BackupHosts implements AutoCloseable {
 
   /** Tells a host, if it is alive, that this one has lost its bytes of these files. */
   void reportLost(List<InodeId> inodes, NodeId host) {
-    for (int from = 0; from < inodes.size() && homes.isAlive(host); from += INODES_PER_CALL) {
+    for (int from = 0;
+        from < inodes.size() && layoutService.isAlive(host);
+        from += INODES_PER_CALL) {
       int to = Math.min(from + INODES_PER_CALL, inodes.size());
-      others.reportLost(inodes.subList(from, to), host, homes.self());
+      others.reportLost(inodes.subList(from, to), host, layoutService.self());
     }
   }
 
@@ -213,7 +216,7 @@ final class BackupHosts implements AutoCloseable {
    * call.
    */
   List<NodeId> takeEnded() {
-    List<NodeId> ended = used.stream().filter(host -> !homes.isAlive(host)).toList();
+    List<NodeId> ended = used.stream().filter(host -> !layoutService.isAlive(host)).toList();
     ended.forEach(used::remove);
     return ended;
   }

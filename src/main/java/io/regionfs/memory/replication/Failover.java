@@ -69,7 +69,7 @@ final class Failover implements AutoCloseable {
   private final LentMemory memory;
   private final BackupReplicas held;
   private final BackupHosts hosts;
-  private final FileHomes homes;
+  private final LayoutService layoutService;
   private final LayoutSteps steps;
   private final Replicator replicator;
   private final BackgroundWork work;
@@ -97,7 +97,7 @@ final class Failover implements AutoCloseable {
     this.memory = memory;
     this.held = memory.heldCopies();
     this.hosts = hosts;
-    this.homes = hosts.homes();
+    this.layoutService = hosts.homes();
   }
 
   /**
@@ -111,7 +111,8 @@ final class Failover implements AutoCloseable {
     List<Map.Entry<InodeId, Held>> orphans = new ArrayList<>();
     held.all()
         .forEach((inode, backup) -> {
-          if (lacksPrimary(inode, backup, home -> alive.computeIfAbsent(home, homes::isAlive))) {
+          if (lacksPrimary(
+              inode, backup, home -> alive.computeIfAbsent(home, layoutService::isAlive))) {
             orphans.add(Map.entry(inode, backup));
           }
         });
@@ -144,11 +145,11 @@ final class Failover implements AutoCloseable {
     if (backup == null) {
       return;
     }
-    Layout layout = homes.attributes(inode).layout();
+    Layout layout = layoutService.attributes(inode).layout();
     if (steps.isPrimaryIn(layout)) {
       var _ = held.becomeCandidate(inode, backup);
       replicator.watch();
-    } else if (layout.roleOf(homes.self()) == Role.IN_SYNC
+    } else if (layout.roleOf(layoutService.self()) == Role.IN_SYNC
         && !steps.ownPart(layout).primary().equals(backup.home())) {
       checkRole(inode, backup, IfUnlisted.ASK_PRIMARY);
     }
@@ -171,7 +172,7 @@ final class Failover implements AutoCloseable {
    * answer.
    */
   private void askPrimaries() {
-    if (homes.lease() < 0) {
+    if (layoutService.lease() < 0) {
       asker.runWithin(Replicator.PERIOD);
       return;
     }
@@ -182,7 +183,9 @@ final class Failover implements AutoCloseable {
         byPrimary.computeIfAbsent(backup.home(), primary -> new ArrayList<>()).add(inode));
     byPrimary.remove(NodeId.NONE);
     byPrimary.forEach((primary, inodes) -> {
-      for (int from = 0; from < inodes.size() && homes.isAlive(primary); from += INODES_PER_CALL) {
+      for (int from = 0;
+          from < inodes.size() && layoutService.isAlive(primary);
+          from += INODES_PER_CALL) {
         List<InodeId> some = inodes.subList(from, Math.min(from + INODES_PER_CALL, inodes.size()));
         logged(() -> ask(primary, some, seen));
       }
@@ -221,7 +224,7 @@ final class Failover implements AutoCloseable {
   /** As {@link #replaceEnded}, which may be busy with other regions while a program gives up. */
   private void findPrimary(InodeId inode) {
     Held backup = held.all().get(inode);
-    if (backup != null && lacksPrimary(inode, backup, homes::isAlive)) {
+    if (backup != null && lacksPrimary(inode, backup, layoutService::isAlive)) {
       replicator.incoming().journals().finishNow(backup.number());
       logged(() -> replacePrimary(inode, backup, false));
     }
@@ -241,7 +244,7 @@ final class Failover implements AutoCloseable {
 
   /** The file, with a layout to which the writer of a pending replica cannot add that any more. */
   private Attributes afterWriterOf(Held pending, InodeId inode) {
-    Attributes file = homes.attributes(inode);
+    Attributes file = layoutService.attributes(inode);
     if (file.layout().version() >= pending.pendingVersion()) {
       return file;
     }
@@ -283,7 +286,7 @@ final class Failover implements AutoCloseable {
           if (backup.equals(held.all().get(inode))
               && !held.isCandidate(inode)
               && !replicator.incoming().journals().holdsBack(inode, backup.number())) {
-            findRole(inode, backup, homes::attributes, ifUnlisted, null);
+            findRole(inode, backup, layoutService::attributes, ifUnlisted, null);
           }
         });
   }
@@ -319,7 +322,11 @@ final class Failover implements AutoCloseable {
         failure = e;
       }
       if (!findRole(
-          inode, backup, stat == null ? steps::fence : homes::attributes, IfUnlisted.DROP, stat)) {
+          inode,
+          backup,
+          stat == null ? steps::fence : layoutService::attributes,
+          IfUnlisted.DROP,
+          stat)) {
         throw failure;
       }
     } finally {
@@ -350,7 +357,7 @@ final class Failover implements AutoCloseable {
       }
       throw e;
     }
-    switch (file.layout().roleOf(homes.self())) {
+    switch (file.layout().roleOf(layoutService.self())) {
       case PRIMARY -> {
         return promote(file, backup, handedOver);
       }
@@ -370,7 +377,9 @@ final class Failover implements AutoCloseable {
 
   /** Only the home fills a backup that the layout does not mention. */
   private NodeId primaryOfUnlisted(Layout layout) {
-    return layout.partOf(homes.self()) < 0 ? layout.home() : steps.ownPart(layout).primary();
+    return layout.partOf(layoutService.self()) < 0
+        ? layout.home()
+        : steps.ownPart(layout).primary();
   }
 
   /** An orphan is left even to a primary that has ended: {@link #replace} fences that one first. */
@@ -385,7 +394,7 @@ final class Failover implements AutoCloseable {
    */
   private void fenceAndFindRole(InodeId inode, Held backup, boolean lost) {
     boolean ended =
-        lost || (!backup.home().equals(NodeId.NONE) && !homes.isAliveNow(backup.home()));
+        lost || (!backup.home().equals(NodeId.NONE) && !layoutService.isAliveNow(backup.home()));
     findRole(inode, backup, steps::fence, ended ? IfUnlisted.DROP : IfUnlisted.ASK_PRIMARY, null);
   }
 
@@ -433,7 +442,7 @@ final class Failover implements AutoCloseable {
           } else if (replicator.incoming().journals().holdsBack(inode, backup.number())) {
             LOG.trace("the journal that made the backup of region {} is still here", inode);
           } else if (backup.home().equals(NodeId.NONE)) {
-            findRole(inode, backup, homes::attributes, IfUnlisted.ASK_PRIMARY, null);
+            findRole(inode, backup, layoutService::attributes, IfUnlisted.ASK_PRIMARY, null);
           } else if (held.becomeCandidate(inode, backup)) {
             replace(inode, backup, lost);
           }

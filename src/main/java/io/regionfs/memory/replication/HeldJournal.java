@@ -6,15 +6,15 @@ import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.RegionStat;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.replication.JournalRing.Found;
 import io.regionfs.memory.store.BackupReplicas;
 import io.regionfs.memory.store.LentMemory;
 import io.regionfs.memory.store.LentRegion;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.net.verbs.Access;
 import io.regionfs.net.verbs.Fabric;
-import io.regionfs.net.verbs.LockedMemory;
+import io.regionfs.net.verbs.MemlockBudget;
 import io.regionfs.net.verbs.RegisteredMemory;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.JournalRecord;
@@ -55,7 +55,7 @@ final class HeldJournal {
   private final Lock lock;
 
   @GuardedBy("lock")
-  private LockedMemory locked = LockedMemory.UNLIMITED;
+  private MemlockBudget memlockBudget = MemlockBudget.UNLIMITED;
 
   /** Null when it is unmapped. */
   @GuardedBy("lock")
@@ -99,7 +99,7 @@ final class HeldJournal {
     }
     lock.lock();
     try {
-      locked = fabric.lockedMemory();
+      memlockBudget = fabric.lockedMemory();
       exposed =
           fabric.registerResident(
               mapped().ringAddress(), JournalRing.RING_BYTES, Access.REMOTE_WRITE);
@@ -162,7 +162,7 @@ final class HeldJournal {
   private void deregister() {
     if (exposed != null) {
       exposed.close();
-      locked.release(JournalRing.RING_BYTES);
+      memlockBudget.release(JournalRing.RING_BYTES);
       exposed = null;
     }
   }
@@ -233,14 +233,17 @@ final class HeldJournal {
           .write(
               record.getOffset(),
               data.length,
-              (done, target, length) -> Memory.put(target, data, (int) done, (int) length));
+              (done, target, length) -> RawMemory.put(target, data, (int) done, (int) length));
       region.changes().appends().add(record.getAppend(), record.getOffset());
     }
     region
         .slot()
         .setTimes(
             new RegionStat(
-                0, 0, Messages.instant(record.getMtime()), Messages.instant(record.getCtime())));
+                0,
+                0,
+                ProtoConversions.instant(record.getMtime()),
+                ProtoConversions.instant(record.getCtime())));
   }
 
   /** Whether the backup of a file lacks what the last {@link #apply} found for it. */

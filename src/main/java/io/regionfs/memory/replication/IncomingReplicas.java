@@ -18,14 +18,17 @@ import io.regionfs.proto.JournalCall;
 public final class IncomingReplicas {
   private final LentMemory memory;
   private final Replicator replicator;
-  private final FileHomes homes;
+  private final LayoutService layoutService;
   private final HeldJournals journals;
 
   IncomingReplicas(
-      LentMemory memory, Replicator replicator, FileHomes homes, HeldJournals journals) {
+      LentMemory memory,
+      Replicator replicator,
+      LayoutService layoutService,
+      HeldJournals journals) {
     this.memory = memory;
     this.replicator = replicator;
-    this.homes = homes;
+    this.layoutService = layoutService;
     this.journals = journals;
   }
 
@@ -97,8 +100,9 @@ public final class IncomingReplicas {
       return; // the call was repeated
     }
     replicator.failover().settlePending(inode);
-    Layout layout = homes.attributes(inode).layout();
-    if (layout.version() + 1 != ask.getLayoutVersion() || layout.partOf(homes.self()) >= 0) {
+    Layout layout = layoutService.attributes(inode).layout();
+    if (layout.version() + 1 != ask.getLayoutVersion()
+        || layout.partOf(layoutService.self()) >= 0) {
       throw new FsException(Errno.ESTALE, "the layout of file " + inode + " has changed");
     }
     memory.beginPart(inode, number, ask.getLayoutVersion(), ask.getBytes());
@@ -120,12 +124,12 @@ public final class IncomingReplicas {
    */
   private void requirePrimary(InodeId inode, NodeId host) {
     replicator.failover().settlePending(inode);
-    Layout layout = homes.attributes(inode).layout();
+    Layout layout = layoutService.attributes(inode).layout();
     if (layout.roleOf(host) != ReplicaSet.Role.PRIMARY) {
       throw new FsException(
           Errno.ESTALE, "region " + inode + " is at node " + layout.home() + ", not at " + host);
     }
-    LayoutSteps.requireNoOtherPart(layout, homes.self(), layout.partOf(host));
+    LayoutSteps.requireNoOtherPart(layout, layoutService.self(), layout.partOf(host));
   }
 
   /** As {@link Failover#expect}. */

@@ -7,7 +7,7 @@ import io.regionfs.base.model.Layout;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.Region;
-import io.regionfs.memory.Slot;
+import io.regionfs.memory.SlotLayout;
 import io.regionfs.memory.store.LentRegion;
 import io.regionfs.proto.CopyAdopted;
 import io.regionfs.proto.EarlierAppends;
@@ -110,7 +110,9 @@ final class InheritedBackups {
     } else { // it may have been cut back, and only this host knows whether those appends count
       hosts.passOnAppends(inode, hosts.earlierAppends(region), backup);
     }
-    primary.resync().send(backup.region(), Slot.writtenFrom(range), Slot.writtenTo(range));
+    primary
+        .resync()
+        .send(backup.region(), SlotLayout.writtenFrom(range), SlotLayout.writtenTo(range));
     return true;
   }
 

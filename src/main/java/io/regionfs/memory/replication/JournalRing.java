@@ -4,7 +4,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.proto.JournalRecord;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -120,8 +120,8 @@ final class JournalRing implements AutoCloseable {
     byte[] bytes = new byte[length];
     int offset = Math.floorMod(position, RING_BYTES);
     int first = Math.min(length, RING_BYTES - offset);
-    Memory.get(ringAddress() + offset, bytes, 0, first);
-    Memory.get(ringAddress(), bytes, first, length - first);
+    RawMemory.get(ringAddress() + offset, bytes, 0, first);
+    RawMemory.get(ringAddress(), bytes, first, length - first);
     return bytes;
   }
 
@@ -130,19 +130,19 @@ final class JournalRing implements AutoCloseable {
   }
 
   long kept() {
-    return Memory.getLongVolatile(address + KEPT);
+    return RawMemory.getLongVolatile(address + KEPT);
   }
 
   void kept(long position) {
-    Memory.putLongVolatile(address + KEPT, position);
+    RawMemory.putLongVolatile(address + KEPT, position);
   }
 
   long applied() {
-    return Memory.getLongVolatile(address + APPLIED);
+    return RawMemory.getLongVolatile(address + APPLIED);
   }
 
   void applied(long position) {
-    Memory.putLongVolatile(address + APPLIED, position);
+    RawMemory.putLongVolatile(address + APPLIED, position);
   }
 
   /** To be called once. The file stays. */

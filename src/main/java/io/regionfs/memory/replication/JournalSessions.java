@@ -11,7 +11,7 @@ import io.regionfs.memory.remote.RemoteRegions;
 import io.regionfs.memory.store.LentMemory;
 import io.regionfs.memory.store.LentRegion;
 import io.regionfs.metadata.JournalBackups;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.JournalCall;
@@ -46,7 +46,7 @@ public final class JournalSessions implements JournalBackups, AutoCloseable {
   private final LentMemory memory;
   private final Replicator replicator;
   private final RemoteRegions others;
-  private final FileHomes homes;
+  private final LayoutService layoutService;
 
   /** Until when each host is avoided. */
   private final Map<NodeId, Long> avoided = new ConcurrentHashMap<>();
@@ -67,7 +67,7 @@ public final class JournalSessions implements JournalBackups, AutoCloseable {
     this.memory = memory;
     this.others = others;
     this.replicator = replicator;
-    this.homes = replicator.hosts().homes();
+    this.layoutService = replicator.hosts().homes();
   }
 
   @Override
@@ -88,8 +88,8 @@ public final class JournalSessions implements JournalBackups, AutoCloseable {
   /** The best one first. */
   private List<NodeId> candidates() {
     try {
-      return Placer.among(homes.recentNodes())
-          .except(List.of(homes.self()))
+      return Placer.among(layoutService.recentNodes())
+          .except(List.of(layoutService.self()))
           .except(avoided.keySet())
           .emptiest(Integer.MAX_VALUE, JournalRing.RING_BYTES);
     } catch (FsException e) {
@@ -101,7 +101,8 @@ public final class JournalSessions implements JournalBackups, AutoCloseable {
   private void openAt(NodeId host, long id, List<JournalWriter> writers) {
     long start = environment.nanos();
     try {
-      Uninterrupted.run(() -> writers.add(new JournalWriter(others, homes.self(), host, id)));
+      Uninterrupted.run(
+          () -> writers.add(new JournalWriter(others, layoutService.self(), host, id)));
     } catch (FsException e) {
       LOG.debug("Node {} takes no copy of the journal: {}", host, e.getMessage());
       avoid(host, start);
@@ -199,8 +200,8 @@ public final class JournalSessions implements JournalBackups, AutoCloseable {
         if (made != null && i < backupsOf(made)) {
           record
               .setInode(made.inode().value())
-              .setMtime(Messages.time(made.mtime()))
-              .setCtime(Messages.time(made.ctime()));
+              .setMtime(ProtoConversions.time(made.mtime()))
+              .setCtime(ProtoConversions.time(made.ctime()));
         }
         due |= writers.get(i).addCommand(record);
       }

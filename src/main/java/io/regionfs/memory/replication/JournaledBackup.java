@@ -3,15 +3,15 @@ package io.regionfs.memory.replication;
 import com.google.protobuf.UnsafeByteOperations;
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.RegionStat;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.memory.ChangedBytes;
-import io.regionfs.memory.Extension;
+import io.regionfs.memory.ExtendingWrite;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.TransferBuffer;
 import io.regionfs.memory.store.slots.RegionSlot;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.proto.JournalRecord;
 import java.time.Instant;
 import java.util.function.Supplier;
@@ -69,7 +69,7 @@ final class JournaledBackup implements Region {
     created = null;
     Instant now = environment.timeOfDay();
     Instant last = slot.stat().ctime();
-    change.setInode(inode).setCtime(Messages.time(now.isAfter(last) ? now : last));
+    change.setInode(inode).setCtime(ProtoConversions.time(now.isAfter(last) ? now : last));
     if (!change.hasMtime()) {
       change.setMtime(change.getCtime());
     }
@@ -101,7 +101,7 @@ final class JournaledBackup implements Region {
 
   private static JournalRecord.Builder data(long offset, long address, int length) {
     byte[] bytes = new byte[length];
-    Memory.get(address, bytes, 0, length);
+    RawMemory.get(address, bytes, 0, length);
     return JournalRecord.newBuilder()
         .setOffset(offset)
         .setData(UnsafeByteOperations.unsafeWrap(bytes));
@@ -140,7 +140,7 @@ final class JournaledBackup implements Region {
   @Override
   public void setModified(Instant mtime) {
     if (!mtime.equals(created)
-        && !tryJournal(JournalRecord.newBuilder().setMtime(Messages.time(mtime)))) {
+        && !tryJournal(JournalRecord.newBuilder().setMtime(ProtoConversions.time(mtime)))) {
       direct().setModified(mtime);
     }
   }
@@ -156,8 +156,8 @@ final class JournaledBackup implements Region {
   }
 
   @Override
-  public long extend(Extension extension, @Nullable TransferBuffer source, int position) {
-    return direct().extend(extension, source, position);
+  public long extend(ExtendingWrite extendingWrite, @Nullable TransferBuffer source, int position) {
+    return direct().extend(extendingWrite, source, position);
   }
 
   @Override
@@ -176,8 +176,8 @@ final class JournaledBackup implements Region {
   }
 
   @Override
-  public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
-    direct().read(offset, length, staging, sink);
+  public void read(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
+    direct().read(offset, length, bounceBuffer, sink);
   }
 
   @Override

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>All steps fail with ESTALE if this host does not have the role that they need.
  */
-record LayoutSteps(FileHomes homes) {
+record LayoutSteps(LayoutService homes) {
   /** The replica set in which this host has a role. */
   ReplicaSet ownPart(Layout layout) {
     return layout.part(layout.partOf(homes.self()));

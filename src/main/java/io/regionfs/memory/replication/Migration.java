@@ -10,7 +10,7 @@ import io.regionfs.base.model.NotPrimaryException;
 import io.regionfs.base.model.RegionStat;
 import io.regionfs.base.model.ReplicaSet;
 import io.regionfs.base.threads.Environment;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.proto.HandOver;
 import io.regionfs.proto.HandOverStep;
 import io.regionfs.proto.HomeReply;
@@ -57,7 +57,7 @@ final class Migration {
   private final InodeId inode;
   private final NodeId from;
   private final Replicator replicator;
-  private final FileHomes homes;
+  private final LayoutService layoutService;
   private final BooleanSupplier drained;
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
 
@@ -77,7 +77,7 @@ final class Migration {
     this.inode = inode;
     this.from = from;
     this.replicator = replicator;
-    this.homes = replicator.hosts().homes();
+    this.layoutService = replicator.hosts().homes();
   }
 
   /** Whether to leave room for programs from now on. */
@@ -118,7 +118,7 @@ final class Migration {
 
   /** Returns how many of the file's bytes belong to the part. */
   private long migrate() {
-    Layout first = homes.attributes(inode).layout();
+    Layout first = layoutService.attributes(inode).layout();
     int part = partIn(first);
     boolean promotes = first.roleOf(from) == ReplicaSet.Role.PRIMARY;
     long silentSince = 0;
@@ -148,7 +148,7 @@ final class Migration {
         || Thread.currentThread().isInterrupted()) {
       return false;
     }
-    ReplicaSet.Role role = homes.attributes(inode).layout().roleOf(homes.self());
+    ReplicaSet.Role role = layoutService.attributes(inode).layout().roleOf(layoutService.self());
     return role == ReplicaSet.Role.IN_SYNC || role == ReplicaSet.Role.PRIMARY;
   }
 
@@ -156,8 +156,8 @@ final class Migration {
     if (layout.partOf(from) >= 0) {
       return layout.partOf(from);
     }
-    if (layout.roleOf(homes.self()) == ReplicaSet.Role.PRIMARY) {
-      return layout.partOf(homes.self()); // a former process has finished the move
+    if (layout.roleOf(layoutService.self()) == ReplicaSet.Role.PRIMARY) {
+      return layout.partOf(layoutService.self()); // a former process has finished the move
     }
     if (!layout.hasSeveralParts() && layout.part(0).lacksReplicas()) {
       return 0; // a small backup is not in the layout until it is in sync
@@ -166,13 +166,13 @@ final class Migration {
   }
 
   private long attempt(int part, boolean promotes) {
-    Attributes file = homes.attributes(inode);
+    Attributes file = layoutService.attributes(inode);
     if (part >= file.layout().parts().size()) {
       return 0; // a truncation has removed the part
     }
-    LayoutSteps.requireNoOtherPart(file.layout(), homes.self(), part);
+    LayoutSteps.requireNoOtherPart(file.layout(), layoutService.self(), part);
     NodeId source = file.layout().part(part).primary();
-    if (source.equals(homes.self())) {
+    if (source.equals(layoutService.self())) {
       return file.layout().bytesIn(part, file.size());
     }
     primary = source;
@@ -182,7 +182,7 @@ final class Migration {
     }
     if (promotes) {
       // First: under a later version, another backup may have replaced the candidate.
-      long version = homes.attributes(inode).layout().version();
+      long version = layoutService.attributes(inode).layout().version();
       replicator.failover().takeOver(inode, () -> promote(source, version));
     } else {
       var _ = ask(source, step(HandOverStep.HAND_OVER_STEP_DROP).setFrom(from.value()));
@@ -212,7 +212,7 @@ final class Migration {
 
   /** Returns the final size and times at the former primary. */
   private RegionStat promote(NodeId source, long version) {
-    return Messages.regionStat(
+    return ProtoConversions.regionStat(
         ask(source, step(HandOverStep.HAND_OVER_STEP_PROMOTE).setLayoutVersion(version)).getStat());
   }
 
@@ -227,7 +227,7 @@ final class Migration {
   }
 
   private HandOver.Builder step(HandOverStep step) {
-    return HandOver.newBuilder().setStep(step).setTo(homes.self().value());
+    return HandOver.newBuilder().setStep(step).setTo(layoutService.self().value());
   }
 
   private HomeReply ask(NodeId source, HandOver.Builder step) {

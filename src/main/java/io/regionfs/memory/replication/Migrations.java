@@ -12,7 +12,7 @@ import io.regionfs.base.model.RegionStat;
 import io.regionfs.base.model.ReplicaSet;
 import io.regionfs.memory.store.LentMemory;
 import io.regionfs.memory.store.LentRegion;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.proto.HandOver;
 import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.TakeOver;
@@ -39,7 +39,7 @@ public final class Migrations implements AutoCloseable {
 
   private final LentMemory memory;
   private final Replicator replicator;
-  private final FileHomes homes;
+  private final LayoutService layoutService;
   private final LayoutSteps steps;
   private final BackgroundWork moves;
 
@@ -49,12 +49,12 @@ public final class Migrations implements AutoCloseable {
   @GuardedBy("this")
   private final Map<Long, Migration> byTicket = new HashMap<>();
 
-  Migrations(LentMemory memory, Replicator replicator, FileHomes homes) {
+  Migrations(LentMemory memory, Replicator replicator, LayoutService layoutService) {
     this.moves = new BackgroundWork(memory.environment(), "region-move", THREADS);
     this.memory = memory;
     this.replicator = replicator;
-    this.homes = homes;
-    this.steps = new LayoutSteps(homes);
+    this.layoutService = layoutService;
+    this.steps = new LayoutSteps(layoutService);
   }
 
   /** Starts to move a replica to this host, or says how far that is. */
@@ -82,7 +82,7 @@ public final class Migrations implements AutoCloseable {
     switch (ask.getStep()) {
       case HAND_OVER_STEP_SYNC -> reply.setTakeOver(moving(inode).resync().fillFor(to));
       case HAND_OVER_STEP_PROMOTE ->
-          reply.setStat(Messages.settle(inode, promote(inode, to, ask.getLayoutVersion())));
+          reply.setStat(ProtoConversions.settle(inode, promote(inode, to, ask.getLayoutVersion())));
       case HAND_OVER_STEP_DROP -> moving(inode).resync().replace(new NodeId(ask.getFrom()), to);
       case HAND_OVER_STEP_ABORT -> replicator.abortMove(inode, to);
       case HAND_OVER_STEP_UNSPECIFIED, UNRECOGNIZED ->
@@ -92,7 +92,7 @@ public final class Migrations implements AutoCloseable {
   }
 
   private PrimaryReplica moving(InodeId inode) {
-    Attributes file = homes.attributes(inode);
+    Attributes file = layoutService.attributes(inode);
     if (!steps.isPrimaryIn(file.layout())) {
       throw new NotPrimaryException(inode, file.layout().version());
     }
@@ -106,7 +106,7 @@ public final class Migrations implements AutoCloseable {
     LentRegion region = primary.region();
     return primary.inOrder(() -> {
       primary.resync().requireFilledFor(to);
-      Layout expected = homes.attributes(inode).layout();
+      Layout expected = layoutService.attributes(inode).layout();
       if (expected.version() != version) {
         throw new FsException(Errno.ESTALE, "the file has changed meanwhile: try again");
       }
@@ -120,7 +120,7 @@ public final class Migrations implements AutoCloseable {
         }
         throw e;
       }
-      if (now.roleOf(homes.self()) == ReplicaSet.Role.IN_SYNC) {
+      if (now.roleOf(layoutService.self()) == ReplicaSet.Role.IN_SYNC) {
         memory.demote(inode, region, now.version());
         replicator.watch();
       } else {

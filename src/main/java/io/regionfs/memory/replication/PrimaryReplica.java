@@ -8,7 +8,7 @@ import io.regionfs.base.model.Layout;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.ReplicaSet;
 import io.regionfs.memory.ChangedBytes;
-import io.regionfs.memory.Extension;
+import io.regionfs.memory.ExtendingWrite;
 import io.regionfs.memory.OffsetChecks;
 import io.regionfs.memory.PageRuns;
 import io.regionfs.memory.Region;
@@ -91,7 +91,7 @@ public final class PrimaryReplica implements ChangeOrder {
   /** Whether the metadata service has ever heard of backups, so that it knows the file. */
   private volatile boolean everReported;
 
-  /** As {@link FileHomes#lease}, when this host was known to be the primary. */
+  /** As {@link LayoutService#lease}, when this host was known to be the primary. */
   private volatile long lease;
 
   /** Null unless a program's change is running. */
@@ -667,27 +667,27 @@ public final class PrimaryReplica implements ChangeOrder {
   }
 
   @Override
-  public long extend(Extension extension, long address) {
+  public long extend(ExtendingWrite extendingWrite, long address) {
     return change(() -> {
-      PageRuns runs = extension.runs();
-      if (region.changes().appends().find(extension.id()) == null) {
+      PageRuns runs = extendingWrite.runs();
+      if (region.changes().appends().find(extendingWrite.id()) == null) {
         for (int run = 0; run < runs.size(); run++) {
-          reserve(extension.offset() + runs.start(run), runs.end(run) - runs.start(run));
+          reserve(extendingWrite.offset() + runs.start(run), runs.end(run) - runs.start(run));
         }
-        extendBackups(extension, address);
+        extendBackups(extendingWrite, address);
       }
-      return region.changes().extendHere(extension, address);
+      return region.changes().extendHere(extendingWrite, address);
     });
   }
 
   /** What exceeds a buffer reaches the backups in several steps, as a long append does. */
-  private void extendBackups(Extension extension, long address) {
-    PageRuns runs = extension.runs();
-    if (extension.span() <= PIECE_BYTES) {
+  private void extendBackups(ExtendingWrite extendingWrite, long address) {
+    PageRuns runs = extendingWrite.runs();
+    if (extendingWrite.span() <= PIECE_BYTES) {
       hosts.withBuffer(buffer -> {
-        new MemorySource(address).copy(0, buffer.address(), extension.span());
+        new MemorySource(address).copy(0, buffer.address(), extendingWrite.span());
         atBackups(backup -> {
-          var _ = backup.extend(extension, buffer, 0);
+          var _ = backup.extend(extendingWrite, buffer, 0);
         });
       });
       return;
@@ -695,10 +695,13 @@ public final class PrimaryReplica implements ChangeOrder {
     for (int run = 0; run < runs.size(); run++) {
       int start = runs.start(run);
       writeBackups(
-          extension.offset() + start, runs.end(run) - start, new MemorySource(address + start));
+          extendingWrite.offset() + start,
+          runs.end(run) - start,
+          new MemorySource(address + start));
     }
     extendBackups(
-        new Extension(extension.offset(), new PageRuns(0), extension.end(), extension.id()),
+        new ExtendingWrite(
+            extendingWrite.offset(), new PageRuns(0), extendingWrite.end(), extendingWrite.id()),
         address);
   }
 

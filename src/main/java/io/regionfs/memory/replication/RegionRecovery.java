@@ -8,7 +8,7 @@ import io.regionfs.base.model.NotPrimaryException;
 import io.regionfs.base.threads.DeferredTask;
 import io.regionfs.memory.store.LentMemory;
 import io.regionfs.memory.store.LentRegion;
-import io.regionfs.memory.store.Role;
+import io.regionfs.memory.store.ReplicaRole;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -40,7 +40,7 @@ final class RegionRecovery implements AutoCloseable {
         new DeferredTask(
             memory.environment(), "copy-recovery", () -> memory.forEachRegion(this::repeat));
     memory.forEachRegion((inode, region) -> {
-      if (region.role().is(Role.UNDECIDED)) {
+      if (region.role().is(ReplicaRole.UNDECIDED)) {
         undecided.add(region);
       }
     });

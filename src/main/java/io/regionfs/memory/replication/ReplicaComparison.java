@@ -1,7 +1,7 @@
 package io.regionfs.memory.replication;
 
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.RegionCopy;
 import io.regionfs.memory.TransferBuffer;
@@ -83,7 +83,7 @@ record ReplicaComparison(
 
   /** The read of a region. */
   private interface Read {
-    void read(long offset, int length, TransferBuffer staging, ReadSink sink);
+    void read(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink);
   }
 
   private static byte[] bytes(long offset, TransferBuffer buffer, Read from) {
@@ -94,7 +94,7 @@ record ReplicaComparison(
         buffer,
         (address, length) -> {
           read[0] = new byte[length];
-          Memory.get(address, read[0], 0, length);
+          RawMemory.get(address, read[0], 0, length);
         });
     return read[0];
   }

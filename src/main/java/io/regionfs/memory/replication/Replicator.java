@@ -12,11 +12,11 @@ import io.regionfs.base.model.NotPrimaryException;
 import io.regionfs.base.model.RegionStat;
 import io.regionfs.base.model.ReplicaSet;
 import io.regionfs.base.threads.DeferredTask;
-import io.regionfs.memory.Slot;
+import io.regionfs.memory.SlotLayout;
 import io.regionfs.memory.remote.RemoteRegions;
 import io.regionfs.memory.store.LentMemory;
 import io.regionfs.memory.store.LentRegion;
-import io.regionfs.memory.store.Role;
+import io.regionfs.memory.store.ReplicaRole;
 import io.regionfs.proto.CopiesChecked;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -102,29 +102,29 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
 
   /** The caller closes all arguments. */
   public Replicator(
-      LentMemory memory, RemoteRegions others, FileHomes homes, HeldJournals journals) {
+      LentMemory memory, RemoteRegions others, LayoutService layoutService, HeldJournals journals) {
     this.work = new BackgroundWork(memory.environment(), "copy-repair", Integer.MAX_VALUE);
     this.watcher = new DeferredTask(memory.environment(), "copies", this::lookAfterAll);
     this.leaseGuard = new DeferredTask(memory.environment(), "copy-lease", this::guardLease);
     this.changeGuard = new DeferredTask(memory.environment(), "copy-change", this::guardChanges);
     this.filler = new DeferredTask(memory.environment(), "copy-fill", this::completeAll);
     this.beginning = new InodeLocks(memory.environment());
-    this.incoming = new IncomingReplicas(memory, this, homes, journals);
+    this.incoming = new IncomingReplicas(memory, this, layoutService, journals);
     this.memory = memory;
     this.hosts =
         new BackupHosts(
             memory,
             others,
-            homes,
+            layoutService,
             () -> filler.runWithin(PERIOD),
             this::watch,
             () -> changeGuard.runWithin(PERIOD));
     this.failover = new Failover(memory, this, hosts, work);
-    this.migrations = new Migrations(memory, this, homes);
+    this.migrations = new Migrations(memory, this, layoutService);
     this.inventory = new Inventory(memory, this, hosts);
     this.recovery = new RegionRecovery(memory, this, hosts);
     memory.replicateBy(this);
-    homes.watch(this::onClusterChange);
+    layoutService.watch(this::onClusterChange);
     onClusterChange();
   }
 
@@ -434,8 +434,8 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
   }
 
   /**
-   * Ends the role {@link Role#UNDECIDED} of a region, because the layout names this host as its
-   * primary. The backups in sync stay so.
+   * Ends the role {@link ReplicaRole#UNDECIDED} of a region, because the layout names this host as
+   * its primary. The backups in sync stay so.
    *
    * @param equal as in {@link InheritedBackups#add}
    */
@@ -622,7 +622,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
         memory.abandon(inode, region, NotPrimaryException.UNKNOWN);
       }
     } finally {
-      if (!primary.isHome() || region.slot().state() == Slot.MOVING) {
+      if (!primary.isHome() || region.slot().state() == SlotLayout.MOVING) {
         anyInDoubt.set(true);
         watch();
       }

@@ -11,7 +11,7 @@ import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.placement.Placer;
 import io.regionfs.memory.store.LentRegion;
-import io.regionfs.memory.store.files.Pages;
+import io.regionfs.memory.store.files.TmpfsPages;
 import io.regionfs.metadata.ClusterNode;
 import io.regionfs.proto.TakeOverProgress;
 import java.util.Collection;
@@ -173,7 +173,7 @@ final class Resync {
     long bytes = region.slot().allocatedBytes();
     return hosts.steps().isPrimaryIn(layout)
         && hosts.steps().ownPart(layout).start() == layout.lastStart()
-        && region.nextData(Pages.up(end)) < 0
+        && region.nextData(TmpfsPages.up(end)) < 0
         && findHosts(layout.wanted(), layout.hosts(), node -> node.hasRoomFor(0)).size()
             == layout.wanted()
         && findHosts(1, layout.hosts(), node -> node.hasRoomFor(bytes)).isEmpty();

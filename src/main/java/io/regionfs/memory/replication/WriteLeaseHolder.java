@@ -4,7 +4,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
-import io.regionfs.memory.Slot;
+import io.regionfs.memory.SlotLayout;
 import io.regionfs.memory.store.LentRegion;
 import java.util.List;
 import java.util.concurrent.locks.Lock;
@@ -220,8 +220,10 @@ public final class WriteLeaseHolder {
   private void repeatLastWrite() {
     if (exclusive) {
       long range = region.slot().writtenRange();
-      primary.atBackups(
-          backup -> primary.resync().send(backup, Slot.writtenFrom(range), Slot.writtenTo(range)));
+      primary.atBackups(backup ->
+          primary
+              .resync()
+              .send(backup, SlotLayout.writtenFrom(range), SlotLayout.writtenTo(range)));
       exclusive = false;
     }
   }

@@ -5,7 +5,7 @@
  * part, and {@code Resync} fills its backups. At a backup, {@code Failover} replaces the primary.
  * {@code Migration} combines both to a move. {@link io.regionfs.memory.replication.Replicator} runs
  * the repairs of a host. All change layouts through {@code LayoutSteps}, and a region's {@link
- * io.regionfs.memory.store.Role} follows the layout.
+ * io.regionfs.memory.store.ReplicaRole} follows the layout.
  *
  * <p>Invariants:
  *

@@ -10,16 +10,16 @@ import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.NotPrimaryException;
 import io.regionfs.base.posix.KernelPage;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.caching.CacheCalls;
-import io.regionfs.memory.AppendQuery;
+import io.regionfs.memory.AppendOutcomeQuery;
 import io.regionfs.memory.ChangedBytes;
-import io.regionfs.memory.Changes;
-import io.regionfs.memory.Extension;
+import io.regionfs.memory.ExtendingWrite;
 import io.regionfs.memory.OffsetChecks;
 import io.regionfs.memory.PageDigest;
 import io.regionfs.memory.PageRuns;
 import io.regionfs.memory.Regions;
+import io.regionfs.memory.WrittenRanges;
 import io.regionfs.memory.remote.WriteLeases;
 import io.regionfs.memory.replication.Backup;
 import io.regionfs.memory.replication.PrimaryReplica;
@@ -28,6 +28,7 @@ import io.regionfs.memory.store.AppendLock;
 import io.regionfs.memory.store.AppendLock.Waiter;
 import io.regionfs.memory.store.AppendLog;
 import io.regionfs.memory.store.BackupReplicas;
+import io.regionfs.memory.store.BounceBuffers;
 import io.regionfs.memory.store.LayoutFence;
 import io.regionfs.memory.store.LentMemory;
 import io.regionfs.memory.store.LentRegion;
@@ -35,12 +36,11 @@ import io.regionfs.memory.store.LocalRegion;
 import io.regionfs.memory.store.MemoryBytes;
 import io.regionfs.memory.store.MemorySource;
 import io.regionfs.memory.store.SmallFileReplies;
-import io.regionfs.memory.store.Staging;
 import io.regionfs.memory.store.keys.KeyRequest;
 import io.regionfs.memory.store.keys.MappedChunk;
 import io.regionfs.memory.store.keys.Wanted;
 import io.regionfs.memory.store.slots.SlotTable;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.net.rpc.RpcResponder;
 import io.regionfs.net.verbs.Access;
 import io.regionfs.proto.Allocate;
@@ -327,7 +327,7 @@ final class DataCalls {
       }
       case ALLOCATE -> allocate(region, call.getAllocate());
       case SET_TIMES ->
-          region.changes().setModified(Messages.instant(call.getSetTimes().getMtime()));
+          region.changes().setModified(ProtoConversions.instant(call.getSetTimes().getMtime()));
       case TRIM -> region.shape().trim();
       case GROW -> {
         OffsetChecks.checkSize(call.getGrow().getSize());
@@ -340,7 +340,7 @@ final class DataCalls {
         return digests(region, call.getDigests());
       }
       case CARDS -> {
-        for (Changes.Range written : Changes.rangesOf(call.getCards())) {
+        for (WrittenRanges.Range written : WrittenRanges.rangesOf(call.getCards())) {
           OffsetChecks.checkAllocation(written.from(), written.to() - written.from());
           region.lentSlot().onWritten(written.from(), written.to());
         }
@@ -368,7 +368,7 @@ final class DataCalls {
         return HomeReplies.DONE;
       }
       case STAGE -> {
-        return HomeReplies.staged(memory.staging().take(call.getStage()));
+        return HomeReplies.staged(memory.bounceBuffers().take(call.getStage()));
       }
       case STORE -> {
         requireKnownOutcome(call, region, call.getStore().getId());
@@ -516,7 +516,9 @@ final class DataCalls {
       long sentAt = memory.environment().nanos() - call.getUnansweredNanos();
       var _ =
           logFor(call)
-              .find(region, new AppendQuery(id, sentAt, false, false, call.getAppendRecords()));
+              .find(
+                  region,
+                  new AppendOutcomeQuery(id, sentAt, false, false, call.getAppendRecords()));
     }
   }
 
@@ -525,7 +527,7 @@ final class DataCalls {
     region.changes().requireHome();
     takeTurn(region, caller);
     try {
-      AppendQuery query = AppendQuery.of(call, memory.environment().nanos());
+      AppendOutcomeQuery query = AppendOutcomeQuery.of(call, memory.environment().nanos());
       long offset = memory.appends().find(region, query);
       return offset < 0
           ? HomeReplies.noAppend(memory.appends().reachNanos(region, query))
@@ -559,7 +561,7 @@ final class DataCalls {
   }
 
   private static MemoryBytes.Source sourceOf(byte[] data) {
-    return (done, target, length) -> Memory.put(target, data, (int) done, (int) length);
+    return (done, target, length) -> RawMemory.put(target, data, (int) done, (int) length);
   }
 
   private Reply store(LentRegion region, Waiter caller, HomeCall call) {
@@ -568,7 +570,7 @@ final class DataCalls {
       byte[] data = ask.getData().toByteArray();
       return stored(region, caller, call, data.length, sourceOf(data));
     }
-    Staging.Stage stage = memory.staging().claim(ask.getToken());
+    BounceBuffers.Stage stage = memory.bounceBuffers().claim(ask.getToken());
     boolean done = false;
     try {
       if (ask.getLength() <= 0 || ask.getLength() > stage.memory().length()) {
@@ -580,9 +582,9 @@ final class DataCalls {
       return reply;
     } finally {
       if (done) {
-        memory.staging().giveBack(stage);
+        memory.bounceBuffers().giveBack(stage);
       } else {
-        memory.staging().unclaim(stage);
+        memory.bounceBuffers().unclaim(stage);
       }
     }
   }
@@ -650,8 +652,8 @@ final class DataCalls {
       MemoryBytes.Source source,
       AppendLog log) {
     OffsetChecks.checkSize(ask.getEnd());
-    Extension extension =
-        new Extension(ask.getOffset(), runs(ask, length), ask.getEnd(), ask.getId());
+    ExtendingWrite extendingWrite =
+        new ExtendingWrite(ask.getOffset(), runs(ask, length), ask.getEnd(), ask.getId());
     if (ask.getTurn() == 0) {
       takeTurn(region, caller);
     } else {
@@ -662,7 +664,7 @@ final class DataCalls {
           region,
           ask.getId(),
           ask.getEnd(),
-          () -> withAddress(length, source, copy -> region.changes().extend(extension, copy)));
+          () -> withAddress(length, source, copy -> region.changes().extend(extendingWrite, copy)));
     } finally {
       region.appendTurn().leave();
     }
@@ -688,12 +690,12 @@ final class DataCalls {
     if (source.addressOrZero() != 0) {
       return use.applyAsLong(source.addressOrZero());
     }
-    long copy = Memory.allocate(Math.max(1, length));
+    long copy = RawMemory.allocate(Math.max(1, length));
     try {
       source.copy(0, copy, length);
       return use.applyAsLong(copy);
     } finally {
-      Memory.free(copy);
+      RawMemory.free(copy);
     }
   }
 

@@ -11,7 +11,7 @@ import io.regionfs.memory.Regions;
 import io.regionfs.memory.remote.WriteLeases;
 import io.regionfs.memory.replication.Replicator;
 import io.regionfs.memory.store.LentMemory;
-import io.regionfs.net.rpc.Refusal;
+import io.regionfs.net.rpc.ErrorReplies;
 import io.regionfs.net.rpc.RpcHandler;
 import io.regionfs.net.rpc.RpcResponder;
 import io.regionfs.net.verbs.Access;
@@ -252,7 +252,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
 
   private void serve(Request request, RpcResponder responder) {
     if (responder.isFenced()) {
-      responder.reply(Refusal.fenced());
+      responder.reply(ErrorReplies.fenced());
       return;
     }
     switch (request.getHome().getCallCase()) {

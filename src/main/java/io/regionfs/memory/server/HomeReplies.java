@@ -5,18 +5,18 @@ import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NotPrimaryException;
 import io.regionfs.base.model.RegionStat;
-import io.regionfs.memory.Cards;
-import io.regionfs.memory.Changes;
+import io.regionfs.memory.CardTableLayout;
+import io.regionfs.memory.WrittenRanges;
 import io.regionfs.memory.replication.Backup;
 import io.regionfs.memory.replication.PrimaryReplica;
 import io.regionfs.memory.replication.WriteLeaseHolder;
 import io.regionfs.memory.store.AllowanceCheck;
+import io.regionfs.memory.store.BounceBuffers;
 import io.regionfs.memory.store.LentRegion;
-import io.regionfs.memory.store.Staging;
 import io.regionfs.memory.store.keys.ExposedRange;
 import io.regionfs.memory.store.slots.SlotTable;
-import io.regionfs.metadata.Messages;
-import io.regionfs.net.rpc.Refusal;
+import io.regionfs.metadata.ProtoConversions;
+import io.regionfs.net.rpc.ErrorReplies;
 import io.regionfs.proto.AllowancesChecked;
 import io.regionfs.proto.AppendReply;
 import io.regionfs.proto.Attached;
@@ -51,7 +51,7 @@ final class HomeReplies {
   private HomeReplies() {}
 
   static Reply failure(FsException e) {
-    Reply refusal = Refusal.of(e);
+    Reply refusal = ErrorReplies.of(e);
     return e instanceof NotPrimaryException moved
         ? refusal.toBuilder()
             .setNotPrimary(
@@ -77,7 +77,7 @@ final class HomeReplies {
             .setRegion(region.id())
             .setTakesMasks(true)
             .setHasCards(true)
-            .setStat(Messages.settle(inode, region.stat()))
+            .setStat(ProtoConversions.settle(inode, region.stat()))
             .setSizeSwap(swaps ? SizeSwap.SIZE_SWAP_ONE_SIDED : SizeSwap.SIZE_SWAP_BY_CALL)
             .build();
     return reply(HomeReply.newBuilder().setAttached(attached));
@@ -109,16 +109,18 @@ final class HomeReplies {
 
   static Reply stat(LentRegion region, InodeId inode, long changesSince) {
     boolean direct = region.slot().isDirect(); // first: values from after the end of it are final
-    HomeReply.Builder stat = HomeReply.newBuilder().setStat(Messages.settle(inode, region.stat()));
-    Changes changes = changesSince == 0 ? Changes.UNKNOWN : region.changesSince(changesSince);
-    changes.version().forEach(stat::setVersion);
-    if (changes.ranges() != null) {
-      stat.setChanged(Changes.message(changes.ranges()));
+    HomeReply.Builder stat =
+        HomeReply.newBuilder().setStat(ProtoConversions.settle(inode, region.stat()));
+    WrittenRanges writtenRanges =
+        changesSince == 0 ? WrittenRanges.UNKNOWN : region.changesSince(changesSince);
+    writtenRanges.version().forEach(stat::setVersion);
+    if (writtenRanges.ranges() != null) {
+      stat.setChanged(WrittenRanges.message(writtenRanges.ranges()));
     }
     return reply(stat.setDirect(direct).setStatSizeWord(region.slot().sizeWord().get()));
   }
 
-  static Reply cards(@Nullable Cards cards) {
+  static Reply cards(@Nullable CardTableLayout cards) {
     HomeReply.Builder home = HomeReply.newBuilder();
     if (cards != null) {
       home.getCardsBuilder().setAddress(cards.address()).setKey(cards.key());
@@ -234,7 +236,7 @@ final class HomeReplies {
             .setAppend(AppendReply.newBuilder().setOffset(offset).setSizeWord(sizeWord)));
   }
 
-  static Reply staged(Staging.Stage stage) {
+  static Reply staged(BounceBuffers.Stage stage) {
     return reply(HomeReply.newBuilder().setStaged(stage.place()));
   }
 

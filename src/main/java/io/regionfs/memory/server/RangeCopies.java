@@ -4,7 +4,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.RegionCopy;
 import io.regionfs.memory.Regions;
@@ -72,7 +72,7 @@ final class RangeCopies {
 
   /** Memory from the C heap. */
   private static final class Buffer implements TransferBuffer {
-    private final long address = Memory.allocate(BUFFER_BYTES);
+    private final long address = RawMemory.allocate(BUFFER_BYTES);
 
     @Override
     public long address() {
@@ -86,7 +86,7 @@ final class RangeCopies {
 
     @Override
     public void close() {
-      Memory.free(address);
+      RawMemory.free(address);
     }
   }
 }

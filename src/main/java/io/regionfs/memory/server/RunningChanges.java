@@ -3,7 +3,7 @@ package io.regionfs.memory.server;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.memory.store.CallerFence;
-import io.regionfs.net.rpc.Refusal;
+import io.regionfs.net.rpc.ErrorReplies;
 import io.regionfs.net.rpc.RpcResponder;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Reply;
@@ -37,7 +37,7 @@ final class RunningChanges {
     running.add(change);
     try {
       return responder.isFenced()
-          ? Refusal.fenced()
+          ? ErrorReplies.fenced()
           : CallerFence.during(responder::isFenced, work);
     } finally {
       running.remove(change);

@@ -3,7 +3,7 @@ package io.regionfs.memory.server;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NotPrimaryException;
-import io.regionfs.memory.AppendQuery;
+import io.regionfs.memory.AppendOutcomeQuery;
 import io.regionfs.memory.Regions;
 import io.regionfs.memory.WordCall;
 import io.regionfs.memory.store.LayoutFence;
@@ -51,8 +51,8 @@ final class WordCalls implements AutoCloseable {
     long now = memory.environment().nanos();
     if (message.hasFindWordChange()) {
       long beganAt = now - message.getFindWordChange().getAgeNanos();
-      AppendQuery query =
-          new AppendQuery(message.getFindWordChange().getId(), beganAt, false, true);
+      AppendOutcomeQuery query =
+          new AppendOutcomeQuery(message.getFindWordChange().getId(), beganAt, false, true);
       HomeReply.Builder found = HomeReply.newBuilder();
       memory.appends().findWordChange(inode, query, now).ifPresent(found::setOldWord);
       return Reply.newBuilder().setHome(found).build();
@@ -61,8 +61,8 @@ final class WordCalls implements AutoCloseable {
     OptionalLong made = OptionalLong.empty();
     if (call.id() != 0) {
       Long sentAt = message.getUnansweredNanos() > 0 ? now - message.getUnansweredNanos() : null;
-      AppendQuery query =
-          new AppendQuery(call.id(), sentAt, false, false, message.getAppendRecords());
+      AppendOutcomeQuery query =
+          new AppendOutcomeQuery(call.id(), sentAt, false, false, message.getAppendRecords());
       made = memory.appends().findWordChange(inode, query, now);
     }
     long old = made.isPresent() ? made.getAsLong() : use(memory.find(inode), call, message);

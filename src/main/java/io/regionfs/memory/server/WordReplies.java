@@ -3,7 +3,7 @@ package io.regionfs.memory.server;
 import com.google.protobuf.UnsafeByteOperations;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.OffsetChecks;
 import io.regionfs.memory.store.LentRegion;
 import io.regionfs.memory.store.LocalRegion;
@@ -25,21 +25,21 @@ final class WordReplies {
       throw new FsException(Errno.EINVAL, "a read of " + length + " bytes");
     }
     long payload = responder.attachPayload(length);
-    long target = payload != 0 ? payload : Memory.allocate(length);
+    long target = payload != 0 ? payload : RawMemory.allocate(length);
     int count = 0;
     try {
       count = new LocalRegion(region).copyWords(ask.getOffset(), length, target);
       WordsRead.Builder read =
           WordsRead.newBuilder().setLength(count).setSizeWord(region.slot().sizeWord().get());
       if (payload == 0) {
-        read.setData(UnsafeByteOperations.unsafeWrap(Memory.bytes(target, count)));
+        read.setData(UnsafeByteOperations.unsafeWrap(RawMemory.bytes(target, count)));
       }
       return Reply.newBuilder().setHome(HomeReply.newBuilder().setWords(read)).build();
     } finally {
       if (payload != 0) { // all of it is sent, and it may have another caller's bytes
-        Memory.fill(payload + count, length - count, (byte) 0);
+        RawMemory.fill(payload + count, length - count, (byte) 0);
       } else {
-        Memory.free(target);
+        RawMemory.free(target);
       }
     }
   }

@@ -4,7 +4,7 @@ import io.regionfs.base.model.AppendIds;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.UnknownAppendException;
 import io.regionfs.base.restart.AppendRecords;
-import io.regionfs.memory.AppendQuery;
+import io.regionfs.memory.AppendOutcomeQuery;
 import io.regionfs.memory.WordCall;
 import io.regionfs.memory.store.slots.RegionSlot;
 import io.regionfs.proto.EarlierAppends;
@@ -92,7 +92,7 @@ public final class AppendLog {
   }
 
   /** As {@link io.regionfs.memory.Regions#findWordChange}, for any attempt. */
-  public OptionalLong findWordChange(InodeId inode, AppendQuery query, long now) {
+  public OptionalLong findWordChange(InodeId inode, AppendOutcomeQuery query, long now) {
     OptionalLong old =
         records == null ? OptionalLong.empty() : records.findWordChange(query.id(), inode);
     long reach = records != null && AppendIds.hasLane(query.id()) ? reachOfRecords(query) : -1;
@@ -103,7 +103,7 @@ public final class AppendLog {
   }
 
   /** As {@link io.regionfs.memory.Region#findAppend}. */
-  public long find(LentRegion region, AppendQuery query) {
+  public long find(LentRegion region, AppendOutcomeQuery query) {
     long id = query.id();
     InodeId inode = region.slot().inode();
     Long replicated = region.changes().appends().find(id);
@@ -121,7 +121,7 @@ public final class AppendLog {
   }
 
   /** The age of the oldest such append that {@link #find} would find. */
-  public long reachNanos(LentRegion region, AppendQuery query) {
+  public long reachNanos(LentRegion region, AppendOutcomeQuery query) {
     // What was appended before the region came here has come with it. But a former home of an
     // older release has passed on nothing, and nobody has noticed that.
     long earlier = query.inherited() ? region.ageNanos() : region.changes().appends().reachNanos();
@@ -130,7 +130,7 @@ public final class AppendLog {
     return query.elsewhere() ? anywhere : Math.max(anywhere, here);
   }
 
-  private long reachOfRecords(AppendQuery query) {
+  private long reachOfRecords(AppendOutcomeQuery query) {
     if (records == null) {
       return query.inherited() ? 0 : Long.MAX_VALUE;
     }

@@ -4,7 +4,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
-import io.regionfs.memory.Slot;
+import io.regionfs.memory.SlotLayout;
 import io.regionfs.memory.store.slots.RegionSlot;
 import io.regionfs.memory.store.slots.SlotTable;
 import io.regionfs.proto.CopyAdopted;
@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>What a thread has found out about a copy may be old when it acts. So it passes the {@link
  * Held} that it saw before it asked, and nothing happens if a home has made or adopted the copy
- * since. {@link Role} lists the roles of a copy. Its owner changes as follows:
+ * since. {@link ReplicaRole} lists the roles of a copy. Its owner changes as follows:
  *
  * <pre>
  * from      to        when
@@ -135,7 +135,7 @@ public final class BackupReplicas {
   void makePending(InodeId inode, long number, long layoutVersion) {
     make(inode, number, NodeId.NONE);
     LentRegion region = find(inode, number);
-    region.role().become(Role.CANDIDATE);
+    region.role().become(ReplicaRole.CANDIDATE);
     var _ = region.slot().raiseLeastLayout(layoutVersion);
   }
 
@@ -206,7 +206,7 @@ public final class BackupReplicas {
     RegionSlot slot = former.slot();
     former.handOn();
     slot.setCopyNumber(0);
-    former.role().become(Role.BACKUP);
+    former.role().become(ReplicaRole.BACKUP);
     recover(slot, former.changes().appends(), former.shape());
   }
 
@@ -293,8 +293,8 @@ public final class BackupReplicas {
       if (!seen.equals(copies.get(inode))) {
         return false;
       }
-      if (seen.region.role().is(Role.BACKUP)) {
-        seen.region.role().become(Role.CANDIDATE);
+      if (seen.region.role().is(ReplicaRole.BACKUP)) {
+        seen.region.role().become(ReplicaRole.CANDIDATE);
       }
       return true;
     });
@@ -304,20 +304,20 @@ public final class BackupReplicas {
   public void endCandidacy(InodeId inode) {
     runUnderLock(() -> {
       Held held = copies.get(inode);
-      if (held != null && held.region.role().is(Role.CANDIDATE)) {
-        held.region.role().become(Role.BACKUP);
+      if (held != null && held.region.role().is(ReplicaRole.CANDIDATE)) {
+        held.region.role().become(ReplicaRole.BACKUP);
       }
     });
   }
 
   public boolean isCandidate(InodeId inode) {
     Held held = copies.get(inode);
-    return held != null && held.region.role().is(Role.CANDIDATE);
+    return held != null && held.region.role().is(ReplicaRole.CANDIDATE);
   }
 
   /**
-   * Gives the memory of a candidate to a new region, which is {@link Role#UNDECIDED}. The former
-   * primary cannot reach it any more. The caller holds the lock.
+   * Gives the memory of a candidate to a new region, which is {@link ReplicaRole#UNDECIDED}. The
+   * former primary cannot reach it any more. The caller holds the lock.
    *
    * @param context of the new region
    * @param publish lets others find the region, before they miss the backup
@@ -340,7 +340,7 @@ public final class BackupReplicas {
       }
       slot.shrinkTo(Long.MAX_VALUE);
       slot.setWantsCopies(true); // there is no written range
-      seen.region.role().become(Role.UNDECIDED);
+      seen.region.role().become(ReplicaRole.UNDECIDED);
       LentRegion region = new LentRegion(inode, slot, context, appends);
       region.appendTurn().inherit();
       recoverMemory(region, inode);
@@ -350,7 +350,7 @@ public final class BackupReplicas {
       return region;
     } catch (FsException e) {
       seen.region.handOn();
-      slot.setState(Slot.IS_COPY);
+      slot.setState(SlotLayout.IS_COPY);
       recover(slot, appends, seen.region.shape()); // tried again soon
       throw e;
     }

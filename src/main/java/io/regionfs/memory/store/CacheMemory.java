@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Where cached copies lie. They are regions with files and slots of their own, so nothing that
- * looks after lent memory sees them: no recovery, checkpoint or quota.
+ * looks after lent memory sees them: no recovery, memory image or quota.
  *
  * <p>They are not in the tmpfs of the regions. The kernel writes there by passthrough, and would
  * report ENOSPC before a replica could be given up.

@@ -3,7 +3,7 @@ package io.regionfs.memory.store;
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.memory.ChangedBytes;
-import io.regionfs.memory.Extension;
+import io.regionfs.memory.ExtendingWrite;
 import io.regionfs.memory.WordCall;
 import java.time.Instant;
 
@@ -22,7 +22,7 @@ public interface ChangeOrder {
 
   void extend(long size);
 
-  long extend(Extension extension, long address);
+  long extend(ExtendingWrite extendingWrite, long address);
 
   void allocate(FallocateMode mode, long offset, long length);
 

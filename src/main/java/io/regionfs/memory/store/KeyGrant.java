@@ -5,7 +5,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.ExtentSet;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.posix.KernelPage;
-import io.regionfs.memory.store.files.Pages;
+import io.regionfs.memory.store.files.TmpfsPages;
 import io.regionfs.memory.store.keys.ExposedRange;
 import io.regionfs.memory.store.keys.Exposure;
 import io.regionfs.memory.store.keys.Exposure.Shape;
@@ -248,14 +248,16 @@ final class KeyGrant {
     if (!ask.followsRounds()) {
       throw busy();
     }
-    long end = Math.min(limit, Pages.up(ask.neededTo()));
-    long at = extents.nextMember(Math.max(position, Pages.down(ask.neededFrom())));
+    long end = Math.min(limit, TmpfsPages.up(ask.neededTo()));
+    long at = extents.nextMember(Math.max(position, TmpfsPages.down(ask.neededFrom())));
     try {
       for (; at >= 0 && at < end; at = next()) {
         if (isFull()) {
           return coveredTo(at);
         }
-        lend(at, Math.min(Math.min(end, endOfRange(at)), Pages.down(at) + exposures.maxBytes()));
+        lend(
+            at,
+            Math.min(Math.min(end, endOfRange(at)), TmpfsPages.down(at) + exposures.maxBytes()));
       }
     } catch (FsException e) {
       exposures.endLoan(loan == ask.loan() ? 0 : loan); // the host returns one that it knows
@@ -266,7 +268,7 @@ final class KeyGrant {
 
   private void lend(long from, long to) {
     loan = loan != 0 ? loan : exposures.beginLoan();
-    ExtentSet range = ExtentSet.of(Pages.down(from), to);
+    ExtentSet range = ExtentSet.of(TmpfsPages.down(from), to);
     Access access = ask.wanted().access();
     if (!add(
         from,

@@ -11,12 +11,12 @@ import io.regionfs.base.model.RegionStat;
 import io.regionfs.base.restart.AppendRecords;
 import io.regionfs.base.restart.MountRecords;
 import io.regionfs.base.threads.Environment;
-import io.regionfs.memory.AppendQuery;
+import io.regionfs.memory.AppendOutcomeQuery;
 import io.regionfs.memory.ByteCounts;
-import io.regionfs.memory.Cards;
+import io.regionfs.memory.CardTableLayout;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.Regions;
-import io.regionfs.memory.Slot;
+import io.regionfs.memory.SlotLayout;
 import io.regionfs.memory.TransferBuffer;
 import io.regionfs.memory.WordCall;
 import io.regionfs.memory.store.files.BackingFiles;
@@ -32,7 +32,7 @@ import io.regionfs.memory.store.slots.SlotTable;
 import io.regionfs.memory.words.WordWatches;
 import io.regionfs.metadata.AllowanceService;
 import io.regionfs.net.verbs.Access;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.Fabric;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -85,7 +85,7 @@ public final class LentMemory implements Regions {
   private final SlotTable slots;
   private final RegionContext host;
   private final LoopbackAtomics loopback;
-  private final Staging staging;
+  private final BounceBuffers bounceBuffers;
   private final CardTables cardTables;
   private volatile Consumer<InodeId> whenRemoved = inode -> {};
   private final IntFunction<TransferBuffer> buffers;
@@ -161,7 +161,7 @@ public final class LentMemory implements Regions {
     this.host = host;
     this.loopback = host.loopback();
     this.spare = spare;
-    this.staging = new Staging(environment, fabric, Access.REMOTE_WRITE);
+    this.bounceBuffers = new BounceBuffers(environment, fabric, Access.REMOTE_WRITE);
     this.cardTables = new CardTables(fabric);
     this.buffers = buffers;
     this.generation = environment.random().nextLong();
@@ -171,7 +171,7 @@ public final class LentMemory implements Regions {
   }
 
   /** As {@link io.regionfs.memory.store.slots.ChangeTracker#cards}. */
-  public @Nullable Cards cardsOf(LentRegion region) {
+  public @Nullable CardTableLayout cardsOf(LentRegion region) {
     return region.slot().tracker().cards(cardTables);
   }
 
@@ -261,7 +261,7 @@ public final class LentMemory implements Regions {
         slots.vacate(slot);
         continue;
       }
-      if (slot.state() == Slot.IS_COPY) {
+      if (slot.state() == SlotLayout.IS_COPY) {
         held.recover(slot);
         continue;
       }
@@ -337,7 +337,7 @@ public final class LentMemory implements Regions {
   }
 
   @Override
-  public OptionalLong findWordChange(InodeId inode, NodeId host, AppendQuery query) {
+  public OptionalLong findWordChange(InodeId inode, NodeId host, AppendOutcomeQuery query) {
     return appends.findWordChange(inode, query, environment.nanos());
   }
 
@@ -365,8 +365,8 @@ public final class LentMemory implements Regions {
   }
 
   /** Memory into which other hosts put the bytes that this host is to write for them. */
-  public Staging staging() {
-    return staging;
+  public BounceBuffers bounceBuffers() {
+    return bounceBuffers;
   }
 
   public KeyRounds keyRounds() {
@@ -388,7 +388,7 @@ public final class LentMemory implements Regions {
    * the region.
    */
   public boolean sharesSizesByDevice() {
-    return host.atomics() == Atomics.DEVICE;
+    return host.atomics() == AtomicCapability.DEVICE;
   }
 
   /**
@@ -966,7 +966,7 @@ public final class LentMemory implements Regions {
     spare.close();
     regions.clear();
     loopback.close();
-    staging.close();
+    bounceBuffers.close();
     cardTables.close();
     host.exposures().close();
     host.pieces().close();

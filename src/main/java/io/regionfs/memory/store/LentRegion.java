@@ -7,19 +7,19 @@ import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.RegionStat;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.memory.BackingFile;
-import io.regionfs.memory.Changes;
 import io.regionfs.memory.OffsetChecks;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.Region;
-import io.regionfs.memory.Slot;
+import io.regionfs.memory.SlotLayout;
 import io.regionfs.memory.TransferBuffer;
-import io.regionfs.memory.store.files.Pages;
+import io.regionfs.memory.WrittenRanges;
+import io.regionfs.memory.store.files.TmpfsPages;
 import io.regionfs.memory.store.keys.ExposedRange;
 import io.regionfs.memory.store.keys.KeyRequest;
 import io.regionfs.memory.store.keys.MappedChunk;
 import io.regionfs.memory.store.slots.RegionSlot;
 import io.regionfs.memory.store.slots.SlotTable;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.Fabric;
 import java.util.List;
 import java.util.concurrent.Executor;
@@ -81,13 +81,13 @@ public final class LentRegion {
     this.id = environment.random().nextLong();
     this.madeNanos = environment.nanos();
     this.appendTurn = new AppendLock(environment);
-    this.changes = new RegionChanges(this, appends, slot.state() == Slot.IS_COPY);
+    this.changes = new RegionChanges(this, appends, slot.state() == SlotLayout.IS_COPY);
     this.inode = inode;
     this.slot = slot;
     this.layoutFence = new LayoutFence(this);
     this.host = host;
     this.memory = new RegionMemory(inode, slot, host);
-    this.lock = new RegionLock(environment, inode, memory, Role.foundIn(slot.state()));
+    this.lock = new RegionLock(environment, inode, memory, ReplicaRole.foundIn(slot.state()));
     this.lentSlot = new LentSlot(slot, lock, host);
     this.overwrites = new LocalPageWriter(slot, memory, lock, lentSlot);
     this.shape = new RegionShape(slot, memory, lock, lentSlot);
@@ -141,13 +141,16 @@ public final class LentRegion {
   }
 
   /** See {@link Region#changesSince}. The kernel does not say what it has written. */
-  public Changes changesSince(long version) {
-    return slot.isDirect() || lentSlot.isDirect() ? Changes.UNKNOWN : slot.follow(id, version);
+  public WrittenRanges changesSince(long version) {
+    return slot.isDirect() || lentSlot.isDirect()
+        ? WrittenRanges.UNKNOWN
+        : slot.follow(id, version);
   }
 
   /** Whether {@link #stat} would wait now. */
   public boolean isBusy() {
-    return lock.isWantedExclusively() || (lentSlot.isDirect() && host.atomics() == Atomics.DEVICE);
+    return lock.isWantedExclusively()
+        || (lentSlot.isDirect() && host.atomics() == AtomicCapability.DEVICE);
   }
 
   /**
@@ -205,20 +208,21 @@ public final class LentRegion {
     return used;
   }
 
-  public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
+  public void read(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
     lock.shared();
     try {
       PassthroughMode direct = lentSlot.direct();
       if (direct != null && !direct.readsMemory(offset, length)) {
-        requireStaging(length, staging);
-        sink.accept(staging.address(), direct.file().read(offset, length, staging.address()));
+        requireStaging(length, bounceBuffer);
+        sink.accept(
+            bounceBuffer.address(), direct.file().read(offset, length, bounceBuffer.address()));
         return;
       }
       int bytes = (int) Math.max(0, Math.min(length, slot.size() - offset));
       if (bytes == 0) {
-        sink.accept(staging.address(), 0);
+        sink.accept(bounceBuffer.address(), 0);
       } else {
-        memory.bytes().read(offset, bytes, staging, sink);
+        memory.bytes().read(offset, bytes, bounceBuffer, sink);
       }
     } finally {
       lock.unlockShared();
@@ -236,7 +240,7 @@ public final class LentRegion {
     try {
       long size = slot.size();
       // The only direct copies are cached copies, which no program writes.
-      if ((lentSlot.direct() != null && slot.state() != Slot.IS_COPY)
+      if ((lentSlot.direct() != null && slot.state() != SlotLayout.IS_COPY)
           || size > most
           || (size > 0 && memory.hasNoFile())
           || lock.refusesEverything()
@@ -379,8 +383,8 @@ public final class LentRegion {
     return end;
   }
 
-  private static void requireStaging(int length, TransferBuffer staging) {
-    if (length > staging.capacity()) {
+  private static void requireStaging(int length, TransferBuffer bounceBuffer) {
+    if (length > bounceBuffer.capacity()) {
       throw new IllegalArgumentException("staging holds less than " + length + " bytes");
     }
   }
@@ -505,7 +509,7 @@ public final class LentRegion {
     try {
       PassthroughMode direct = lentSlot.direct();
       long bytes = direct != null ? direct.file().state().bytes() : slot.allocatedBytes();
-      if (bytes < Pages.HUGE_BYTES) {
+      if (bytes < TmpfsPages.HUGE_BYTES) {
         return NOTHING_HUGE;
       }
       return direct != null ? -bytes : memory.changes();
@@ -530,10 +534,10 @@ public final class LentRegion {
           return -1;
         }
         end = direct != null ? direct.file().seek(start, true) : extents.nextGap(start);
-        long first = Pages.upHuge(start);
-        if (end - first >= Pages.HUGE_BYTES) {
+        long first = TmpfsPages.upHuge(start);
+        if (end - first >= TmpfsPages.HUGE_BYTES) {
           memory.collapse(first);
-          return first + Pages.HUGE_BYTES;
+          return first + TmpfsPages.HUGE_BYTES;
         }
         if (end <= start) {
           return -1; // the file became shorter
@@ -582,7 +586,7 @@ public final class LentRegion {
     }
     if (ask.to() - ask.from() >= SpareRegion.PIECE_BYTES && memory.takePrefaultTurn(ask.from())) {
       host.environment()
-          .execute(() -> prefault(Pages.up(ask.to()), MappedChunk.endAround(ask.from())));
+          .execute(() -> prefault(TmpfsPages.up(ask.to()), MappedChunk.endAround(ask.from())));
     }
     return exposed;
   }

@@ -3,7 +3,7 @@ package io.regionfs.memory.store;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.RegionStat;
 import io.regionfs.memory.store.slots.RegionSlot;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import java.time.Instant;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
@@ -209,7 +209,7 @@ public final class LentSlot {
    * @return whether the other host swaps the size word itself; otherwise it calls {@link #grow}
    */
   public boolean attach(boolean hasAtomics) {
-    if (!hasAtomics || host.atomics() == Atomics.NONE) {
+    if (!hasAtomics || host.atomics() == AtomicCapability.NONE) {
       return false;
     }
     if (mustChangeWay()) {
@@ -226,7 +226,8 @@ public final class LentSlot {
   private boolean mustChangeWay() {
     lock.sharedForSlot();
     try {
-      return host.atomics() == Atomics.DEVICE && !slot.sizeWord().isChangedBy(host.loopback());
+      return host.atomics() == AtomicCapability.DEVICE
+          && !slot.sizeWord().isChangedBy(host.loopback());
     } finally {
       lock.unlockShared();
     }

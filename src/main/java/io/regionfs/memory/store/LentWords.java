@@ -3,7 +3,7 @@ package io.regionfs.memory.store;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.NodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.memory.MappedMemory;
 import io.regionfs.memory.WordCall;
 import io.regionfs.memory.WordChange;
@@ -14,7 +14,7 @@ import io.regionfs.memory.store.keys.Wanted;
 import io.regionfs.memory.store.slots.CompareAndSwap;
 import io.regionfs.memory.store.slots.RegionSlot;
 import io.regionfs.memory.words.WordWatches;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.function.LongUnaryOperator;
@@ -66,7 +66,7 @@ public final class LentWords {
 
   /** To be asked under the lock. */
   private boolean needsDevice() {
-    return isExposedToPrograms && host.atomics() == Atomics.DEVICE;
+    return isExposedToPrograms && host.atomics() == AtomicCapability.DEVICE;
   }
 
   /** Whether the call would need no memory, no backup, no device and no lock that is taken. */
@@ -132,11 +132,11 @@ public final class LentWords {
 
   private long read(WordCall call) {
     if (hasMemory(call)) {
-      return at(call, Memory::getLongVolatile);
+      return at(call, RawMemory::getLongVolatile);
     }
     PassthroughMode direct = lentSlot.direct();
     if (direct != null) {
-      return isZeroInFile(direct, call) ? 0 : at(call, Memory::getLongVolatile);
+      return isZeroInFile(direct, call) ? 0 : at(call, RawMemory::getLongVolatile);
     }
     long bytes = slot.size() - call.offset();
     if (bytes < Long.BYTES && !call.mayBeHole()) {
@@ -146,19 +146,19 @@ public final class LentWords {
       return 0;
     }
     long within = bytes >= Long.BYTES ? -1 : (1L << (bytes * Byte.SIZE)) - 1; // little-endian
-    return at(call, Memory::getLongVolatile) & within;
+    return at(call, RawMemory::getLongVolatile) & within;
   }
 
   /** The kernel may have given the page memory. If it has not, touching the page would. */
   private static boolean isZeroInFile(PassthroughMode direct, WordCall call) {
-    long copy = Memory.allocate(Long.BYTES);
+    long copy = RawMemory.allocate(Long.BYTES);
     try {
       if (direct.file().read(call.offset(), Long.BYTES, copy) < Long.BYTES) {
         throw beyondEnd(call);
       }
-      return Memory.getLong(copy) == 0;
+      return RawMemory.getLong(copy) == 0;
     } finally {
-      Memory.free(copy);
+      RawMemory.free(copy);
     }
   }
 
@@ -223,7 +223,7 @@ public final class LentWords {
   /** One at a time, so that a crash leaves at most one change of a word in doubt. */
   private synchronized long applyAt(
       long address, WordChange change, boolean isAlone, Journal journal) {
-    journal.onBegun(Memory.getLongVolatile(address), isAlone);
+    journal.onBegun(RawMemory.getLongVolatile(address), isAlone);
     long old = change.applyAt(address);
     journal.onMade(old);
     return old;
@@ -258,7 +258,7 @@ public final class LentWords {
 
   private long exchange(CompareAndSwap.Word word, WordChange change, Journal journal) {
     while (true) {
-      long old = Memory.getLongVolatile(word.address());
+      long old = RawMemory.getLongVolatile(word.address());
       journal.onBegun(old, false);
       if (!change.writes(old) || host.loopback().exchange(word, old, change.resultOf(old)) == old) {
         journal.onMade(old);

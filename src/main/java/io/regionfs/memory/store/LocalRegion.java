@@ -5,14 +5,13 @@ import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.RegionStat;
-import io.regionfs.base.posix.Memory;
-import io.regionfs.memory.AppendQuery;
+import io.regionfs.base.posix.RawMemory;
+import io.regionfs.memory.AppendOutcomeQuery;
 import io.regionfs.memory.BackingFile;
 import io.regionfs.memory.ByteCounts;
 import io.regionfs.memory.ChangedBytes;
-import io.regionfs.memory.Changes;
 import io.regionfs.memory.DeferredTurn;
-import io.regionfs.memory.Extension;
+import io.regionfs.memory.ExtendingWrite;
 import io.regionfs.memory.MappedBuffer;
 import io.regionfs.memory.OffsetChecks;
 import io.regionfs.memory.PageDigest;
@@ -23,6 +22,7 @@ import io.regionfs.memory.Regions;
 import io.regionfs.memory.TransferBuffer;
 import io.regionfs.memory.WordCall;
 import io.regionfs.memory.WordWatch;
+import io.regionfs.memory.WrittenRanges;
 import io.regionfs.memory.words.WordWatches;
 import java.time.Instant;
 import java.util.BitSet;
@@ -118,13 +118,13 @@ public final class LocalRegion implements Region {
   }
 
   @Override
-  public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
+  public void read(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
     OffsetChecks.checkOffset(offset);
     OffsetChecks.checkOffset(length);
-    runFenced(() -> readAsPrimary(offset, length, staging, sink));
+    runFenced(() -> readAsPrimary(offset, length, bounceBuffer, sink));
   }
 
-  private void readAsPrimary(long offset, int length, TransferBuffer staging, ReadSink sink) {
+  private void readAsPrimary(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
     boolean[] done = {false};
     while (!done[0]) {
       region.changes().requireHome();
@@ -132,7 +132,7 @@ public final class LocalRegion implements Region {
       region.read(
           offset,
           length,
-          staging,
+          bounceBuffer,
           (address, bytes) -> {
             if (region.changes().mayBeRead()) {
               done[0] = true;
@@ -190,7 +190,7 @@ public final class LocalRegion implements Region {
   }
 
   @Override
-  public long findAppend(AppendQuery query) {
+  public long findAppend(AppendOutcomeQuery query) {
     region.changes().requireHome();
     return fenced(() -> appends.find(region, query));
   }
@@ -257,15 +257,15 @@ public final class LocalRegion implements Region {
   }
 
   @Override
-  public Changes changesSince(List<Long> version) {
+  public WrittenRanges changesSince(List<Long> version) {
     region.changes().requireHome();
-    return fenced(() -> region.changesSince(Changes.numberOf(version)));
+    return fenced(() -> region.changesSince(WrittenRanges.numberOf(version)));
   }
 
   @Override
   public Optional<long[]> digests(long offset, int pageBytes, BitSet pages) {
     int bytes = Math.min(PageDigest.BUFFER_BYTES, pages.cardinality() * pageBytes);
-    try (Scratch buffer = new Scratch(Memory.allocate(bytes), bytes)) {
+    try (Scratch buffer = new Scratch(RawMemory.allocate(bytes), bytes)) {
       return Optional.of(new PageDigest(pageBytes).read(this, offset, pages, buffer));
     }
   }
@@ -285,7 +285,7 @@ public final class LocalRegion implements Region {
   private record Scratch(long address, int capacity) implements TransferBuffer {
     @Override
     public void close() {
-      Memory.free(address);
+      RawMemory.free(address);
     }
   }
 
@@ -339,15 +339,17 @@ public final class LocalRegion implements Region {
     }
 
     @Override
-    protected long extend(Extension extension, @Nullable TransferBuffer source, int position) {
-      long address = source == null ? 0 : from(source, position, extension.span()).addressOrZero();
+    protected long extend(
+        ExtendingWrite extendingWrite, @Nullable TransferBuffer source, int position) {
+      long address =
+          source == null ? 0 : from(source, position, extendingWrite.span()).addressOrZero();
       long offset =
           appends.record(
               region,
-              extension.id(),
-              extension.end(),
-              () -> allocating(() -> region.changes().extend(extension, address)));
-      counts.written(extension.runs().bytes());
+              extendingWrite.id(),
+              extendingWrite.end(),
+              () -> allocating(() -> region.changes().extend(extendingWrite, address)));
+      counts.written(extendingWrite.runs().bytes());
       return offset;
     }
 

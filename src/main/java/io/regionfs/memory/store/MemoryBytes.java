@@ -2,11 +2,11 @@ package io.regionfs.memory.store;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.memory.MappedMemory;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.TransferBuffer;
-import io.regionfs.memory.store.files.Pages;
+import io.regionfs.memory.store.files.TmpfsPages;
 import io.regionfs.memory.store.keys.MappedChunk;
 
 /**
@@ -48,7 +48,7 @@ public final class MemoryBytes {
   }
 
   /** Passes the bytes of a range to the sink. Holes are zeros. */
-  void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
+  void read(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
     long end = offset + length;
     if (memory.extents().contains(offset, end) && end <= MappedChunk.endAround(offset)) {
       MappedChunk piece = memory.use(MappedChunk.indexOf(offset));
@@ -62,11 +62,11 @@ public final class MemoryBytes {
       }
       return;
     }
-    if (length > staging.capacity()) {
+    if (length > bounceBuffer.capacity()) {
       throw new IllegalArgumentException("staging holds less than " + length + " bytes");
     }
-    copyOut(offset, end, staging.address());
-    sink.accept(staging.address(), length);
+    copyOut(offset, end, bounceBuffer.address());
+    sink.accept(bounceBuffer.address(), length);
   }
 
   private void copyOut(long offset, long end, long target) {
@@ -74,7 +74,7 @@ public final class MemoryBytes {
     while (at < end) {
       long member = memory.extents().nextMember(at);
       long holeEnd = member < 0 ? end : Math.min(member, end);
-      Memory.fill(target + at - offset, holeEnd - at, (byte) 0);
+      RawMemory.fill(target + at - offset, holeEnd - at, (byte) 0);
       at = Math.min(end, memory.extents().nextGap(holeEnd));
       if (at > holeEnd) {
         memory.forParts(
@@ -142,7 +142,7 @@ public final class MemoryBytes {
 
   private static boolean isZeroAt(long address, long length) {
     try {
-      boolean zero = Pages.hasOnlyZeros(address, length);
+      boolean zero = TmpfsPages.hasOnlyZeros(address, length);
       MappedMemory.raisePendingFault();
       return zero;
     } catch (InternalError e) {

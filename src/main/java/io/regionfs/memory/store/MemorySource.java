@@ -1,6 +1,6 @@
 package io.regionfs.memory.store;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 
 /**
  * The bytes of a write, all at one place in memory.
@@ -10,6 +10,6 @@ import io.regionfs.base.posix.Memory;
 public record MemorySource(long addressOrZero) implements MemoryBytes.Source {
   @Override
   public void copy(long done, long target, long length) {
-    Memory.copy(addressOrZero + done, target, length);
+    RawMemory.copy(addressOrZero + done, target, length);
   }
 }

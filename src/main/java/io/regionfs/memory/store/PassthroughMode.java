@@ -3,11 +3,11 @@ package io.regionfs.memory.store;
 import io.regionfs.base.model.ExtentSet;
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.posix.KernelPage;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.Environment;
-import io.regionfs.memory.Slot;
-import io.regionfs.memory.store.files.Pages;
+import io.regionfs.memory.SlotLayout;
 import io.regionfs.memory.store.files.PassthroughFile;
+import io.regionfs.memory.store.files.TmpfsPages;
 import io.regionfs.memory.store.keys.MappedChunk;
 import io.regionfs.memory.store.slots.RegionSlot;
 import java.time.Instant;
@@ -143,13 +143,13 @@ final class PassthroughMode {
     long length = sync();
     if (memory.extents().bytes() != 0 && memory.exposureCount() != 0) {
       // Else other hosts could write to pages that the region takes for holes from now on.
-      forgetRemovedPages(0, Pages.up(length));
+      forgetRemovedPages(0, TmpfsPages.up(length));
       memory.closeStaleExposures();
     }
     long size = slot.sizeWord().beginEpoch(Long.MAX_VALUE, false);
     if (untouched.bytes() != 0) {
       memory.reload(size, untouched);
-    } else if (size < Pages.HUGE_BYTES) {
+    } else if (size < TmpfsPages.HUGE_BYTES) {
       memory.loadLater(size);
     } else {
       memory.reload(size, file); // HugePageMaker looks only at regions whose pages are known
@@ -175,7 +175,7 @@ final class PassthroughMode {
   }
 
   private static @Nullable Instant read(long atimeNanos) {
-    return atimeNanos == 0 ? null : Slot.instant(atimeNanos);
+    return atimeNanos == 0 ? null : SlotLayout.instant(atimeNanos);
   }
 
   /** See {@link io.regionfs.memory.BackingFile#takeFullMemoryMark}. */
@@ -220,7 +220,7 @@ final class PassthroughMode {
     PassthroughFile.State state = file.state();
     seenAtime = state.atimeNanos();
     if (isModification && state.mtimeNanos() != seenMtime) {
-      slot.modified(Slot.instant(state.mtimeNanos()));
+      slot.modified(SlotLayout.instant(state.mtimeNanos()));
     }
     seenMtime = state.mtimeNanos();
     memory.recount(state.bytes());
@@ -282,7 +282,8 @@ final class PassthroughMode {
    */
   long append(long length, MemoryBytes.Source source) {
     long end = file.state().size();
-    memory.requireRoom(Pages.up(end + length) - Pages.up(end)); // its last page has room left
+    memory.requireRoom(
+        TmpfsPages.up(end + length) - TmpfsPages.up(end)); // its last page has room left
     long offset = withAddress(source, length, address -> file.append(address, length));
     changed();
     return offset;
@@ -306,24 +307,24 @@ final class PassthroughMode {
     if (address != 0) {
       return use.with(address);
     }
-    long copy = Memory.allocate(length);
+    long copy = RawMemory.allocate(length);
     try {
       source.copy(0, copy, length);
       return use.with(copy);
     } finally {
-      Memory.free(copy);
+      RawMemory.free(copy);
     }
   }
 
   /** The caller holds the exclusive lock. */
   void truncate(long size) {
     long old = sync();
-    if (size < old || (size == old && memory.extents().end() > Pages.up(size))) {
+    if (size < old || (size == old && memory.extents().end() > TmpfsPages.up(size))) {
       memory.closeExposures(size, Long.MAX_VALUE);
       beforeFreeing();
       slot.shrinkTo(size);
       file.cut(size);
-      forget(Pages.up(size), Long.MAX_VALUE);
+      forget(TmpfsPages.up(size), Long.MAX_VALUE);
     } else if (size > old) {
       memory.requireRoom(KernelPage.BYTES);
       file.extend(size);
@@ -343,10 +344,10 @@ final class PassthroughMode {
     long end = offset + length;
     switch (mode) {
       case PUNCH_HOLE -> {
-        memory.closeExposures(Pages.up(offset), Pages.down(end));
+        memory.closeExposures(TmpfsPages.up(offset), TmpfsPages.down(end));
         beforeFreeing();
         file.punch(offset, end);
-        forget(Pages.up(offset), Pages.down(end));
+        forget(TmpfsPages.up(offset), TmpfsPages.down(end));
       }
       case ZERO_RANGE, ZERO_RANGE_KEEP_SIZE -> {
         zero(offset, end);
@@ -361,15 +362,15 @@ final class PassthroughMode {
   private void zero(long from, long to) {
     long end = Math.min(to, sync());
     if (from < end) {
-      forgetRemovedPages(Pages.down(from), Pages.up(end));
+      forgetRemovedPages(TmpfsPages.down(from), TmpfsPages.up(end));
       file.addData(memory.extents(), from, end);
       memory.bytes().zero(from, end);
     }
   }
 
   private void reserve(long offset, long end, boolean grow) {
-    long first = Pages.down(offset);
-    long last = Pages.up(end);
+    long first = TmpfsPages.down(offset);
+    long last = TmpfsPages.up(end);
     forgetRemovedPages(first, last);
     file.addData(memory.extents(), first, last);
     ExtentSet gaps = memory.extents().gaps(first, last);
@@ -378,7 +379,7 @@ final class PassthroughMode {
     if (grow) {
       file.extend(end);
     }
-    long touchable = Pages.up(sync());
+    long touchable = TmpfsPages.up(sync());
     gaps.forEach(
         0,
         Long.MAX_VALUE,
@@ -406,7 +407,7 @@ final class PassthroughMode {
           .extents()
           .add(
               MappedChunk.start(MappedChunk.indexOf(offset)),
-              Math.min(Pages.up(size), MappedChunk.endAround(last - 1)));
+              Math.min(TmpfsPages.up(size), MappedChunk.endAround(last - 1)));
     } else if (offset < last) {
       if (fill) {
         reserve(offset, last, false);
@@ -425,7 +426,7 @@ final class PassthroughMode {
    */
   private boolean hasNoHoles() {
     PassthroughFile.State state = file.state();
-    long end = Pages.up(state.size());
+    long end = TmpfsPages.up(state.size());
     return state.bytes() == end && untouched.bytes() == 0 && memory.extents().end() <= end;
   }
 
@@ -434,8 +435,8 @@ final class PassthroughMode {
     ExtentSet known = memory.extents();
     long first = known.contains(from, from + 1) ? known.startOfRange(from) : from;
     forgetRemovedPages(
-        Pages.down(Math.max(first, MappedChunk.start(MappedChunk.indexOf(from)))),
-        Pages.up(Math.min(known.nextGap(to - 1), MappedChunk.endAround(to - 1))));
+        TmpfsPages.down(Math.max(first, MappedChunk.start(MappedChunk.indexOf(from)))),
+        TmpfsPages.up(Math.min(known.nextGap(to - 1), MappedChunk.endAround(to - 1))));
   }
 
   /**

@@ -2,7 +2,7 @@ package io.regionfs.memory.store;
 
 import io.regionfs.base.model.ExtentSet;
 import io.regionfs.base.threads.Environment;
-import io.regionfs.memory.store.files.Pages;
+import io.regionfs.memory.store.files.TmpfsPages;
 import io.regionfs.memory.store.slots.RegionSlot;
 import org.jspecify.annotations.Nullable;
 
@@ -73,7 +73,7 @@ final class PassthroughTracker {
       memory.closeExposures(slot.size(), Long.MAX_VALUE);
       long size = slot.shrinkTo(Long.MAX_VALUE);
       if (shape.keepsBeyondSize()) {
-        memory.extents().forEach(Pages.up(size), Long.MAX_VALUE, kept::add);
+        memory.extents().forEach(TmpfsPages.up(size), Long.MAX_VALUE, kept::add);
       }
       memory.free(size, Long.MAX_VALUE);
     }

@@ -7,12 +7,12 @@ import io.regionfs.base.model.ExtentSet;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.posix.KernelPage;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.MappedBuffer;
 import io.regionfs.memory.TransferBuffer;
 import io.regionfs.memory.store.files.BackingFiles;
 import io.regionfs.memory.store.files.FillMappings;
-import io.regionfs.memory.store.files.Pages;
+import io.regionfs.memory.store.files.TmpfsPages;
 import io.regionfs.memory.store.keys.Exposures;
 import io.regionfs.memory.store.keys.KeyRequest;
 import io.regionfs.memory.store.keys.MappedChunk;
@@ -60,7 +60,7 @@ final class PieceMemory {
       SpareRegion.Piece piece,
       Consumer<TransferBuffer> source,
       Consumer<Consumer<TransferBuffer>> buffers) {
-    long[] taken = {Pages.up(piece.length())};
+    long[] taken = {TmpfsPages.up(piece.length())};
     boolean inPlace = piece.isMapped() && !piece.mayHaveHoles() && !fabric.pinsFiles();
     if (!inPlace || !fillUnlocked(piece, fd -> tryInPlace(piece, fd, source))) {
       buffers.accept(source.andThen(buffer -> taken[0] = storeFrom(piece, buffer.address())));
@@ -93,7 +93,7 @@ final class PieceMemory {
       if (mapped == null) {
         BackingFiles.write(fd, lock.inode(), piece.offset(), address, piece.length());
       } else {
-        Memory.copy(address, mapped.address(), piece.length());
+        RawMemory.copy(address, mapped.address(), piece.length());
       }
     }
   }
@@ -101,7 +101,7 @@ final class PieceMemory {
   private long storeFrom(SpareRegion.Piece piece, long address) {
     int length = piece.length();
     ExtentSet data =
-        piece.mayHaveHoles() ? Pages.withData(address, length) : ExtentSet.of(0, length);
+        piece.mayHaveHoles() ? TmpfsPages.withData(address, length) : ExtentSet.of(0, length);
     if (data.bytes() == 0) { // the file has to reach the piece
       data.add(0, Math.min(length, KernelPage.BYTES));
     }
@@ -116,7 +116,7 @@ final class PieceMemory {
     } else {
       store(piece, () -> write(piece, address, data));
     }
-    return Pages.up(data.bytes());
+    return TmpfsPages.up(data.bytes());
   }
 
   private void write(SpareRegion.Piece piece, long address, ExtentSet data) {
@@ -129,7 +129,7 @@ final class PieceMemory {
                 offset + from, to - from, new MemorySource(address + from), Runnable::run));
     if (data.bytes() < piece.length()) {
       withHoles = withHoles != null ? withHoles : new ExtentSet();
-      withHoles.add(offset, offset + Pages.up(piece.length()));
+      withHoles.add(offset, offset + TmpfsPages.up(piece.length()));
     }
   }
 
@@ -154,7 +154,7 @@ final class PieceMemory {
     } finally {
       try {
         if (!filled) {
-          memory.cancelFill(fd, offset, (int) Pages.up(piece.length()));
+          memory.cancelFill(fd, offset, (int) TmpfsPages.up(piece.length()));
         }
       } finally {
         LibC.INSTANCE.close(fd);
@@ -174,7 +174,7 @@ final class PieceMemory {
       if (piece.isAwaited()) {
         slot.growTo(offset + piece.length());
       } else { // an eviction has freed only what was there by then
-        forget(offset, offset + Pages.up(piece.length()));
+        forget(offset, offset + TmpfsPages.up(piece.length()));
       }
     } finally {
       lock.unlockExclusive();

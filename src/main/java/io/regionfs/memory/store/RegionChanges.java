@@ -5,7 +5,7 @@ import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.memory.ChangedBytes;
-import io.regionfs.memory.Extension;
+import io.regionfs.memory.ExtendingWrite;
 import io.regionfs.memory.PageRuns;
 import io.regionfs.memory.WordCall;
 import io.regionfs.memory.words.WordWatches;
@@ -125,7 +125,8 @@ public final class RegionChanges {
 
   /** As {@link ChangeOrder#catchUpBackups}. EAGAIN while the backups are not known. */
   void catchUpBackups() {
-    boolean undecided = region.role().is(Role.UNDECIDED); // first: it ends after the order is set
+    boolean undecided =
+        region.role().is(ReplicaRole.UNDECIDED); // first: it ends after the order is set
     ChangeOrder at = order;
     if (at != null) {
       at.catchUpBackups();
@@ -172,43 +173,45 @@ public final class RegionChanges {
   }
 
   /**
-   * As {@link io.regionfs.memory.Region#extend(Extension, io.regionfs.memory.TransferBuffer, int)}.
-   * The caller has the turn to append.
+   * As {@link io.regionfs.memory.Region#extend(ExtendingWrite, io.regionfs.memory.TransferBuffer,
+   * int)}. The caller has the turn to append.
    *
    * @param address of the byte at the extension's offset
    */
-  public long extend(Extension extension, long address) {
+  public long extend(ExtendingWrite extendingWrite, long address) {
     ChangeOrder at = order;
-    return at == null ? extendHere(extension, address) : at.extend(extension, address);
+    return at == null ? extendHere(extendingWrite, address) : at.extend(extendingWrite, address);
   }
 
   /**
    * The same without the backups. A backup that takes over has all of it and its id, or nothing.
    */
-  public long extendHere(Extension extension, long address) {
+  public long extendHere(ExtendingWrite extendingWrite, long address) {
     appends.changing().lock();
     try {
-      Long done = appends.find(extension.id());
+      Long done = appends.find(extendingWrite.id());
       if (done != null) {
         return done;
       }
       if (region.slot().isDirect()) {
         throw new FsException(Errno.EAGAIN, "the region is about to move");
       }
-      PageRuns runs = extension.runs();
+      PageRuns runs = extendingWrite.runs();
       int epoch;
       do {
         epoch = region.slot().epoch();
         for (int run = 0; run < runs.size(); run++) {
           int start = runs.start(run);
           region.fill(
-              extension.offset() + start, runs.end(run) - start, new MemorySource(address + start));
+              extendingWrite.offset() + start,
+              runs.end(run) - start,
+              new MemorySource(address + start));
         }
-      } while (!region.lentSlot().commit(epoch, extension.end()));
+      } while (!region.lentSlot().commit(epoch, extendingWrite.end()));
       if (isCopy || order != null) {
-        appends.add(extension.id(), extension.offset());
+        appends.add(extendingWrite.id(), extendingWrite.offset());
       }
-      return extension.offset();
+      return extendingWrite.offset();
     } finally {
       appends.changing().unlock();
     }

@@ -7,13 +7,13 @@ import io.regionfs.memory.store.keys.Exposures;
 import io.regionfs.memory.store.keys.MappedChunks;
 import io.regionfs.memory.store.slots.LoopbackAtomics;
 import io.regionfs.memory.words.WordWatches;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 
 /**
  * What the regions of a host share.
  *
  * @param atomics what the atomics of the host's device agree with
- * @param loopback changes words with the device, for {@link Atomics#DEVICE}
+ * @param loopback changes words with the device, for {@link AtomicCapability#DEVICE}
  * @param allowances how much memory regions may use because of quotas
  * @param leftMappings regions whose files the kernel has closed while programs still use them
  */
@@ -24,7 +24,7 @@ public record RegionContext(
     MappedChunks pieces,
     Exposures exposures,
     Allowances allowances,
-    Atomics atomics,
+    AtomicCapability atomics,
     LoopbackAtomics loopback,
     LingeringMappings leftMappings,
     WordWatches watches) {

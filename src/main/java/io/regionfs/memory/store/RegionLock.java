@@ -36,7 +36,7 @@ final class RegionLock {
   private volatile long leftInVersion = NotPrimaryException.UNKNOWN;
 
   /** Changed by {@link RegionRole}. */
-  private volatile Role role;
+  private volatile ReplicaRole role;
 
   /**
    * Whether this thread may change a region of which other hosts have copies. Null: there are none.
@@ -44,7 +44,7 @@ final class RegionLock {
    */
   private volatile @Nullable BooleanSupplier mayChange;
 
-  RegionLock(Environment environment, InodeId inode, RegionMemory memory, Role role) {
+  RegionLock(Environment environment, InodeId inode, RegionMemory memory, ReplicaRole role) {
     this.lock = environment.newReadWriteLock();
     this.fills = environment.newReadWriteLock();
     this.role = role;
@@ -245,14 +245,14 @@ final class RegionLock {
 
   /** Whether nothing may be touched, because another host may be the primary. */
   boolean refusesEverything() {
-    return role == Role.UNDECIDED;
+    return role == ReplicaRole.UNDECIDED;
   }
 
-  Role role() {
+  ReplicaRole role() {
     return role;
   }
 
-  void role(Role now) {
+  void role(ReplicaRole now) {
     role = now;
   }
 

@@ -6,10 +6,10 @@ import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.posix.KernelPage;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.store.files.BackingFiles;
-import io.regionfs.memory.store.files.Pages;
 import io.regionfs.memory.store.files.PassthroughFile;
+import io.regionfs.memory.store.files.TmpfsPages;
 import io.regionfs.memory.store.keys.MappedChunk;
 import io.regionfs.memory.store.slots.RegionSlot;
 import java.nio.file.Path;
@@ -279,7 +279,7 @@ final class RegionMemory {
   void collapse(long offset) {
     forParts(
         offset,
-        offset + Pages.HUGE_BYTES,
+        offset + TmpfsPages.HUGE_BYTES,
         (piece, from, to) -> {
           if (LibC.INSTANCE.madvise(piece.addressOf(from), to - from, MADV_COLLAPSE) != 0) {
             Errno errno = Errno.of(LibC.errno());
@@ -337,7 +337,7 @@ final class RegionMemory {
 
   /** Whether a running fill has one of the range's pages. */
   boolean isClaimed(long offset, long end) {
-    return claimed != null && claimed.intersects(Pages.down(offset), Pages.up(end));
+    return claimed != null && claimed.intersects(TmpfsPages.down(offset), TmpfsPages.up(end));
   }
 
   /**
@@ -367,7 +367,7 @@ final class RegionMemory {
   }
 
   private ExtentSet gapsIn(long offset, long end) {
-    return extents.gaps(Pages.down(offset), Pages.up(end));
+    return extents.gaps(TmpfsPages.down(offset), TmpfsPages.up(end));
   }
 
   /**
@@ -572,7 +572,7 @@ final class RegionMemory {
     if (LibC.INSTANCE.madvise(address, to - from, LibC.MADV_POPULATE_WRITE) != 0) {
       // Kernels before 5.14 do not know MADV_POPULATE_WRITE.
       for (long at = address; at < address + to - from; at += KernelPage.BYTES) {
-        Memory.putByte(at, (byte) 0);
+        RawMemory.putByte(at, (byte) 0);
       }
     }
   }
@@ -607,8 +607,8 @@ final class RegionMemory {
    * pages must not be exposed.
    */
   public void free(long offset, long end) {
-    long first = Pages.up(offset);
-    long last = Pages.down(Math.min(end, extents.end()));
+    long first = TmpfsPages.up(offset);
+    long last = TmpfsPages.down(Math.min(end, extents.end()));
     bytes.zero(offset, Math.min(first, end));
     if (first <= last) {
       bytes.zero(last, Math.min(end, extents.end()));

@@ -6,8 +6,8 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Carries out the transitions of a region's {@link Role}, under the region's exclusive lock. Those
- * of backups hold the lock of {@link BackupReplicas} instead.
+ * Carries out the transitions of a region's {@link ReplicaRole}, under the region's exclusive lock.
+ * Those of backups hold the lock of {@link BackupReplicas} instead.
  *
  * <p>The size word changes its epoch whenever other hosts lose the right to write. So a host that
  * has stored bytes before a transition and swaps the size after it writes them again, wherever the
@@ -26,12 +26,12 @@ public final class RegionRole {
     this.lentSlot = lentSlot;
   }
 
-  public boolean is(Role role) {
+  public boolean is(ReplicaRole role) {
     return lock.role() == role;
   }
 
   /** The only place where a role changes. */
-  void become(Role next) {
+  void become(ReplicaRole next) {
     if (!lock.role().mayBecome(next)) {
       throw new IllegalStateException(
           "region " + lock.inode() + " is " + lock.role() + " and cannot become " + next);
@@ -47,8 +47,8 @@ public final class RegionRole {
   public void setInDoubt(boolean inDoubt) {
     lock.exclusive();
     try {
-      if (is(Role.PRIMARY)) {
-        slot.setState((inDoubt ? Role.UNDECIDED : Role.PRIMARY).slotState());
+      if (is(ReplicaRole.PRIMARY)) {
+        slot.setState((inDoubt ? ReplicaRole.UNDECIDED : ReplicaRole.PRIMARY).slotState());
       }
     } finally {
       lock.unlockExclusive();
@@ -65,12 +65,12 @@ public final class RegionRole {
   public boolean beginBackups(BooleanSupplier mayChange) {
     lock.exclusive();
     try {
-      if (lentSlot.direct() != null || !is(Role.SOLE)) {
+      if (lentSlot.direct() != null || !is(ReplicaRole.SOLE)) {
         return false;
       }
       memory.closeWritableExposures();
       slot.shrinkTo(Long.MAX_VALUE);
-      become(Role.PRIMARY);
+      become(ReplicaRole.PRIMARY);
       lock.allowChanges(mayChange);
       return true;
     } finally {
@@ -81,7 +81,7 @@ public final class RegionRole {
   /** From PRIMARY to SOLE. The caller holds the order of changes, and the layout has no backups. */
   public void endBackups() {
     ifAlive(() -> {
-      become(Role.SOLE);
+      become(ReplicaRole.SOLE);
       lock.allowChanges(null);
     });
   }
@@ -96,7 +96,7 @@ public final class RegionRole {
     lock.exclusive();
     try {
       memory.closeExposures(0, Long.MAX_VALUE);
-      become(Role.UNDECIDED);
+      become(ReplicaRole.UNDECIDED);
       // Other hosts do not rely on the size in the slot of a direct region: they ask this host.
       slot.sizeWord().beginEpoch(Long.MAX_VALUE, true);
       return slot.stat();
@@ -114,7 +114,7 @@ public final class RegionRole {
     ifAlive(() -> {
       slot.sizeWord().beginEpoch(Long.MAX_VALUE, false);
       lock.allowChanges(mayChange);
-      become(mayChange == null ? Role.SOLE : Role.PRIMARY);
+      become(mayChange == null ? ReplicaRole.SOLE : ReplicaRole.PRIMARY);
     });
   }
 

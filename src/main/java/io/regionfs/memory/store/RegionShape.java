@@ -2,7 +2,7 @@ package io.regionfs.memory.store;
 
 import io.regionfs.base.model.ExtentSet;
 import io.regionfs.base.model.FallocateMode;
-import io.regionfs.memory.store.files.Pages;
+import io.regionfs.memory.store.files.TmpfsPages;
 import io.regionfs.memory.store.slots.RegionSlot;
 
 /**
@@ -44,7 +44,7 @@ public final class RegionShape {
     lock.shared();
     try {
       if (keepsBeyondSize()) {
-        memory.extents().forEach(Pages.up(slot.size()), Long.MAX_VALUE, reserved::add);
+        memory.extents().forEach(TmpfsPages.up(slot.size()), Long.MAX_VALUE, reserved::add);
       }
       return reserved;
     } finally {
@@ -101,7 +101,7 @@ public final class RegionShape {
         return;
       }
       long old = slot.size();
-      if (size < old || (size == old && memory.extents().end() > Pages.up(size))) {
+      if (size < old || (size == old && memory.extents().end() > TmpfsPages.up(size))) {
         cut(size);
         slot.tracker().add(size, Long.MAX_VALUE);
       }
@@ -156,7 +156,7 @@ public final class RegionShape {
       }
       switch (mode) {
         case PUNCH_HOLE -> {
-          memory.closeExposures(Pages.up(offset), Pages.down(end));
+          memory.closeExposures(TmpfsPages.up(offset), TmpfsPages.down(end));
           memory.free(offset, end);
           slot.tracker().add(offset, end);
         }
@@ -189,7 +189,7 @@ public final class RegionShape {
     lock.exclusive();
     try {
       boolean ahead = lentSlot.direct() == null && !keepsBeyondSize() && !lock.refusesWrites();
-      if (ahead && memory.extents().end() > Pages.up(slot.size())) {
+      if (ahead && memory.extents().end() > TmpfsPages.up(slot.size())) {
         cut(Long.MAX_VALUE); // another host may be extending the file: its size stays
       }
     } finally {

@@ -1,6 +1,6 @@
 package io.regionfs.memory.store;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.MappedBuffer;
 
 /**
@@ -11,7 +11,7 @@ import io.regionfs.memory.MappedBuffer;
 public record RegisteredSource(MappedBuffer buffer, int position) implements MemoryBytes.Source {
   @Override
   public void copy(long done, long target, long length) {
-    Memory.copy(addressOrZero() + done, target, length);
+    RawMemory.copy(addressOrZero() + done, target, length);
   }
 
   @Override

@@ -3,7 +3,7 @@ package io.regionfs.memory.store;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.rpc.RpcResponder;
 import io.regionfs.net.rpc.RpcTransport;
 import io.regionfs.proto.FileBytesList;
@@ -55,7 +55,7 @@ public final class SmallFileReplies {
     if (payload == 0 && bytes > RpcTransport.MAX_CALL_BYTES - ENVELOPE_BYTES - ENTRY_BYTES) {
       return reply;
     }
-    long start = payload != 0 ? payload : Memory.allocate(Math.max(1, bytes));
+    long start = payload != 0 ? payload : RawMemory.allocate(Math.max(1, bytes));
     long address = start;
     try {
       for (Found file : files) {
@@ -63,16 +63,16 @@ public final class SmallFileReplies {
         if (length >= 0 && payload != 0) {
           reply.addFilesBuilder().setInode(file.inode).setLength(length);
         } else if (length >= 0) {
-          ByteString data = UnsafeByteOperations.unsafeWrap(Memory.bytes(address, length));
+          ByteString data = UnsafeByteOperations.unsafeWrap(RawMemory.bytes(address, length));
           reply.addFilesBuilder().setInode(file.inode).setData(data);
         }
         address += Math.max(0, length);
       }
     } finally {
       if (payload != 0) { // all of it is sent, and it may have another caller's bytes
-        Memory.fill(address, start + bytes - address, (byte) 0);
+        RawMemory.fill(address, start + bytes - address, (byte) 0);
       } else {
-        Memory.free(start);
+        RawMemory.free(start);
       }
     }
     return reply.setInPayload(payload != 0);

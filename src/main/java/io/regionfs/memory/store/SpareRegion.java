@@ -2,7 +2,7 @@ package io.regionfs.memory.store;
 
 import io.regionfs.base.model.InodeId;
 import io.regionfs.memory.TransferBuffer;
-import io.regionfs.memory.store.files.Pages;
+import io.regionfs.memory.store.files.TmpfsPages;
 import io.regionfs.memory.store.slots.SlotTable;
 import io.regionfs.net.verbs.Fabric;
 import java.util.function.Consumer;
@@ -13,7 +13,7 @@ import java.util.function.Consumer;
  */
 public final class SpareRegion {
   /** A huge page, so that each piece gets one as it arrives. */
-  public static final int PIECE_BYTES = (int) Pages.HUGE_BYTES;
+  public static final int PIECE_BYTES = (int) TmpfsPages.HUGE_BYTES;
 
   private final LentRegion region;
   private final SlotTable slots;

@@ -6,7 +6,7 @@ import io.regionfs.base.threads.DeferredTask;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.memory.WordCall;
 import io.regionfs.memory.WordCondition;
-import io.regionfs.net.rpc.Refusal;
+import io.regionfs.net.rpc.ErrorReplies;
 import io.regionfs.net.rpc.RpcResponder;
 import io.regionfs.proto.AwaitWords;
 import io.regionfs.proto.HomeCall;
@@ -179,7 +179,7 @@ public final class WordSubscriptions implements AutoCloseable {
           || session.token != ask.getToken()
           || received < 0
           || received > session.events.size()) {
-        answers.add(() -> responder.reply(Refusal.of(Errno.ESTALE, "the session has ended")));
+        answers.add(() -> responder.reply(ErrorReplies.of(Errno.ESTALE, "the session has ended")));
       } else {
         answers.add(takePoll(session));
         session.events.subList(0, (int) received).clear();

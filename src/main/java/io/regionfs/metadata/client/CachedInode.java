@@ -5,7 +5,7 @@ import io.regionfs.base.model.Attributes;
 import io.regionfs.base.model.FileType;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Name;
-import io.regionfs.metadata.Holding;
+import io.regionfs.metadata.FileLease;
 import io.regionfs.metadata.Metadata;
 import io.regionfs.metadata.Metadata.DirectoryPage;
 import io.regionfs.metadata.NameFilters;
@@ -43,7 +43,7 @@ final class CachedInode {
   /** So many lookups take about as long as the largest page of a listing. */
   private static final int MISSES_PER_PAGE = 128;
 
-  private volatile @Nullable Holding holding;
+  private volatile @Nullable FileLease fileLease;
 
   /** The name under which it was found last. Its own lease covers that name. */
   private volatile @Nullable Place place;
@@ -100,12 +100,12 @@ final class CachedInode {
   }
 
   @Nullable Attributes attributes() {
-    Holding known = holding;
+    FileLease known = fileLease;
     return known == null ? null : known.file();
   }
 
-  @Nullable Holding holding() {
-    return holding;
+  @Nullable FileLease holding() {
+    return fileLease;
   }
 
   @Nullable Place place() {
@@ -121,9 +121,9 @@ final class CachedInode {
   }
 
   /** The holding, for a program that uses the inode. */
-  @Nullable Holding asked() {
+  @Nullable FileLease asked() {
     unasked = false;
-    return holding;
+    return fileLease;
   }
 
   @Nullable ByteString linkTarget() {
@@ -200,13 +200,13 @@ final class CachedInode {
       namesComplete = true;
     }
     Attributes before = attributes();
-    holding =
-        Holding.of(
+    fileLease =
+        FileLease.of(
             before == null ? value : withAccess(value, before.atime(), before.ctime()), rights);
   }
 
   void putListed(Attributes value) {
-    if (holding == null) {
+    if (fileLease == null) {
       unasked = true;
     }
     put(value, FileRights.getDefaultInstance());
@@ -214,9 +214,9 @@ final class CachedInode {
 
   /** Takes a later access time; false if no attributes are cached. */
   boolean putAccessTime(Instant atime, Instant ctime) {
-    Holding before = holding;
+    FileLease before = fileLease;
     if (before != null) {
-      holding = before.with(withAccess(before.file(), atime, ctime));
+      fileLease = before.with(withAccess(before.file(), atime, ctime));
     }
     return before != null;
   }

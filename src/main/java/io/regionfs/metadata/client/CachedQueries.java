@@ -6,10 +6,10 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Name;
-import io.regionfs.metadata.Holding;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.FileLease;
 import io.regionfs.metadata.Metadata.DirectoryPage;
 import io.regionfs.metadata.NameFilters;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.client.CachedInode.Place;
 import io.regionfs.metadata.client.CachedInode.Xattr;
 import io.regionfs.metadata.client.NodeCache.Question;
@@ -95,7 +95,10 @@ final class CachedQueries {
     }
     Question question = cache.question();
     LookupQuery lookup =
-        LookupQuery.newBuilder().setParent(parent.value()).setName(Messages.bytes(name)).build();
+        LookupQuery.newBuilder()
+            .setParent(parent.value())
+            .setName(ProtoConversions.bytes(name))
+            .build();
     Reply reply = service.apply(Query.newBuilder().setLookup(lookup));
     if (reply.getErrno() == Errno.ENOENT.code()) {
       keepChild(question, reply, parent, name, CachedInode.NO_SUCH_NAME);
@@ -106,7 +109,7 @@ final class CachedQueries {
     if (reply.hasPage()) {
       return ofEntry(parent, reply.getPage().getEntries(0));
     }
-    Attributes found = Messages.attributes(LeaderCalls.checked(reply).getAttributes());
+    Attributes found = ProtoConversions.attributes(LeaderCalls.checked(reply).getAttributes());
     cache.filters().onSeen(found.inode());
     keep(question, reply, found, place);
     if (lapsed == null) { // otherwise no listing is needed
@@ -263,21 +266,21 @@ final class CachedQueries {
    *
    * @param recalls whether a node to which the inode is delegated has to return it
    */
-  Holding ask(InodeId inode, boolean recalls) {
+  FileLease ask(InodeId inode, boolean recalls) {
     Question question = cache.question();
     Query.Builder query = Query.newBuilder().setAttributesOf(inode.value()).setRecalls(recalls);
     NameFilters.Answer answer = cache.filters().ask(inode, query, service);
     Reply reply = LeaderCalls.checked(answer.reply());
-    Attributes found = Messages.attributes(reply.getAttributes());
+    Attributes found = ProtoConversions.attributes(reply.getAttributes());
     keep(question, reply, found, null);
     NameFilters.Filter names = answer.names();
     if (names != null) {
       cache.fill(question, reply.getGrant(), inode, cached -> cached.putFilter(names));
     }
-    return new Holding(
+    return new FileLease(
         found,
         found.atHome(),
-        Holding.Logged.UNKNOWN,
+        FileLease.Logged.UNKNOWN,
         reply.getGrant().getRights().getMayCloseLate());
   }
 
@@ -341,7 +344,7 @@ final class CachedQueries {
   /** Caches the inodes of the reply's page, and returns the page. */
   private DirectoryPage keepListed(
       Question question, Reply reply, InodeId directory, long afterCookie) {
-    DirectoryPage page = Messages.page(reply.getPage());
+    DirectoryPage page = ProtoConversions.page(reply.getPage());
     Set<Long> granted = granted(question, reply.getGrant());
     if (granted.isEmpty()) {
       return page;
@@ -367,7 +370,7 @@ final class CachedQueries {
           && !entry.getAttributes().getAtHome()
           && !PackedPage.isPackable(entry)
           && granted.contains(entry.getInode())) {
-        Attributes listed = Messages.attributes(entry.getAttributes());
+        Attributes listed = ProtoConversions.attributes(entry.getAttributes());
         Place place = new Place(directory, page.entries().get(i).name());
         cache.fillGranted(
             question,

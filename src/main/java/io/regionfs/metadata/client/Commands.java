@@ -7,11 +7,11 @@ import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Name;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.threads.Environment;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.ChangedName;
 import io.regionfs.metadata.DelegatedDirectories;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.ChangedName;
-import io.regionfs.metadata.Messages;
 import io.regionfs.metadata.Metadata.Closing;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.WaitingCloses;
 import io.regionfs.metadata.client.CachedInode.Place;
 import io.regionfs.metadata.client.NodeCache.Question;
@@ -38,7 +38,7 @@ final class Commands {
   private final Environment environment;
   private final LeaderCalls calls;
   private final NodeCache cache;
-  private final Holdings holdings;
+  private final FileLeases fileLeases;
   private final Requesters requesters = new Requesters();
   private volatile WaitingCloses closes = touched -> null;
   private volatile DelegatedDirectories delegated = DelegatedDirectories.NONE;
@@ -50,12 +50,12 @@ final class Commands {
     Operation.Builder of(NodeId node);
   }
 
-  Commands(Environment environment, LeaderCalls calls, NodeCache cache, Holdings holdings) {
+  Commands(Environment environment, LeaderCalls calls, NodeCache cache, FileLeases fileLeases) {
     this.environment = environment;
-    this.holdings = holdings;
+    this.fileLeases = fileLeases;
     this.calls = calls;
     this.cache = cache;
-    calls.abandoned().onUnclaimedOpen(holdings::onUnclaimed);
+    calls.abandoned().onUnclaimedOpen(fileLeases::onUnclaimed);
   }
 
   /** Sets the node that this client speaks for. */
@@ -116,7 +116,7 @@ final class Commands {
   }
 
   private Reply forwardWithCloses(Operation.Builder operation, List<InodeId> inodes) {
-    boolean changesName = !Description.of(operation.build()).names().isEmpty();
+    boolean changesName = !CommandDescription.of(operation.build()).names().isEmpty();
     WaitingCloses.Batch batch =
         changesName && !operation.hasForwarded() ? closes.take(inodes) : null;
     if (batch == null) {
@@ -141,7 +141,7 @@ final class Commands {
       cache.changed(added);
       batch.end(
           reply.hasClosed()
-              ? reply.getClosed().getRemovalsList().stream().map(Messages::removal).toList()
+              ? reply.getClosed().getRemovalsList().stream().map(ProtoConversions::removal).toList()
               : null);
     }
   }
@@ -180,7 +180,7 @@ final class Commands {
     Request.Builder request = request().setOperation(operation);
     for (InodeId inode : forgotten) {
       // The service has to recall a file that is open under its lease, to hear of the open.
-      if (operation.hasOpen() || !holdings.contains(inode)) {
+      if (operation.hasOpen() || !fileLeases.contains(inode)) {
         request.addForgotten(inode.value());
       }
     }
@@ -188,7 +188,7 @@ final class Commands {
     Reply reply = command(request.setLeaseTerm(cache.leaseTermSince(sent)));
     Grant grant = reply.getGrant();
     if (grant.hasFile()) {
-      Attributes file = Messages.attributes(grant.getFile());
+      Attributes file = ProtoConversions.attributes(grant.getFile());
       cache.fillAfterCommand(
           sent,
           grant,
@@ -205,7 +205,7 @@ final class Commands {
 
   /** The name under which the leader has found the file that it grants with the reply. */
   private static @Nullable Place placeBy(Operation operation) {
-    Description command = Description.of(operation);
+    CommandDescription command = CommandDescription.of(operation);
     ChangedName target = command.target();
     return target == null || command.subject() != 0
         ? null

@@ -10,11 +10,11 @@ import io.regionfs.base.model.StaleLayoutException;
 import io.regionfs.base.threads.Backoff;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.metadata.ClusterVersion;
-import io.regionfs.metadata.Description;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandRevision;
 import io.regionfs.metadata.LastReportedException;
-import io.regionfs.metadata.Messages;
 import io.regionfs.metadata.MetadataProtocol;
-import io.regionfs.metadata.Revision;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.VersionGate;
 import io.regionfs.metadata.client.LeaderSearch.Target;
 import io.regionfs.net.rpc.RpcClient;
@@ -80,7 +80,7 @@ final class LeaderCalls implements AutoCloseable {
    */
   private volatile boolean givenUp;
 
-  LeaderCalls(Environment environment, Replicas replicas, MetadataClientOptions options) {
+  LeaderCalls(Environment environment, KnownMetaReplicas replicas, MetadataClientOptions options) {
     this.environment = environment;
     this.options = options;
     this.search = new LeaderSearch(environment, replicas);
@@ -247,12 +247,12 @@ final class LeaderCalls implements AutoCloseable {
     try {
       MetadataProtocol.stamp(request)
           .setSender(sender)
-          .setRevision(Revision.LATEST)
+          .setRevision(CommandRevision.LATEST)
           .setClientId(open.id())
           .setSequence(sequence)
           .setFirstAttempt(true)
           .setAcknowledged(sequences.acknowledged());
-      RequestProgress progress = Description.of(request.getOperation()).progress();
+      RequestProgress progress = CommandDescription.of(request.getOperation()).progress();
       progress.sending(open.id(), sequence);
       Reply reply = repeat(request.build(), attempts);
       // Before the number ends, because the service may forget the reply then.
@@ -284,7 +284,7 @@ final class LeaderCalls implements AutoCloseable {
     Request.Builder probe =
         MetadataProtocol.stamp(Request.newBuilder())
             .setSender(sender)
-            .setRevision(Revision.LATEST)
+            .setRevision(CommandRevision.LATEST)
             .setClientId(client)
             .setSequence(sequence)
             .setOperation(Operation.newBuilder().setOpen(Open.getDefaultInstance()));
@@ -474,7 +474,8 @@ final class LeaderCalls implements AutoCloseable {
   /** Throws FsException if the reply is a refusal. */
   static Reply checked(Reply reply) {
     if (reply.hasCurrentLayout()) {
-      throw new StaleLayoutException(reply.getDetail(), Messages.layout(reply.getCurrentLayout()));
+      throw new StaleLayoutException(
+          reply.getDetail(), ProtoConversions.layout(reply.getCurrentLayout()));
     }
     if (reply.hasLastReported()) {
       throw new LastReportedException(reply);

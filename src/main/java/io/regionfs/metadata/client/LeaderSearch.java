@@ -4,7 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.base.threads.Workers;
 import io.regionfs.metadata.MetadataProtocol;
-import io.regionfs.metadata.client.Replicas.Replica;
+import io.regionfs.metadata.client.KnownMetaReplicas.Replica;
 import io.regionfs.net.rpc.RpcException;
 import io.regionfs.proto.Administration;
 import io.regionfs.proto.AdministrationReply;
@@ -46,7 +46,7 @@ final class LeaderSearch implements AutoCloseable {
           .build();
 
   private final Environment environment;
-  private final Replicas replicas;
+  private final KnownMetaReplicas replicas;
   private final AtomicLong lastRound;
   private final Workers questions;
 
@@ -73,7 +73,7 @@ final class LeaderSearch implements AutoCloseable {
    */
   record Target(long term, Replica replica, boolean named) {}
 
-  LeaderSearch(Environment environment, Replicas replicas) {
+  LeaderSearch(Environment environment, KnownMetaReplicas replicas) {
     this.environment = environment;
     this.lastRound = new AtomicLong(environment.nanos() - SUSPICION.toNanos());
     this.questions = new Workers(environment, "metadata-leader-search", Integer.MAX_VALUE);

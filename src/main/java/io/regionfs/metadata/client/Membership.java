@@ -7,7 +7,7 @@ import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.Release;
-import io.regionfs.base.model.SocketName;
+import io.regionfs.base.model.SocketAddressText;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.base.threads.Workers;
 import io.regionfs.metadata.ClusterVersion;
@@ -253,8 +253,8 @@ public final class Membership implements AutoCloseable {
             .setName(identity.name)
             .setKey(identity.key)
             .setNode(number)
-            .setRpcAddress(SocketName.of(identity.rpc))
-            .setDataAddress(SocketName.of(identity.data))
+            .setRpcAddress(SocketAddressText.of(identity.rpc))
+            .setDataAddress(SocketAddressText.of(identity.data))
             .addAllFurtherIps(MultiLinkTransport.encode(identity.further))
             .setReadOnly(identity.readOnly)
             .setProgram(identity.program)

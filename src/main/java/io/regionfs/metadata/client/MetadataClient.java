@@ -5,7 +5,7 @@ import com.google.protobuf.CodedOutputStream;
 import io.regionfs.base.model.AttributeChange;
 import io.regionfs.base.model.Attributes;
 import io.regionfs.base.model.Errno;
-import io.regionfs.base.model.Exporter;
+import io.regionfs.base.model.ExportingProcess;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Layout;
@@ -19,11 +19,11 @@ import io.regionfs.metadata.ClusterNode;
 import io.regionfs.metadata.DelegatedDirectories;
 import io.regionfs.metadata.EvictionCalls;
 import io.regionfs.metadata.Export;
-import io.regionfs.metadata.Holding;
+import io.regionfs.metadata.FileLease;
 import io.regionfs.metadata.Lock;
-import io.regionfs.metadata.Messages;
 import io.regionfs.metadata.Metadata;
 import io.regionfs.metadata.NewInode;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.QuotaLimits;
 import io.regionfs.metadata.QuotaReport;
 import io.regionfs.metadata.ReadReports;
@@ -99,7 +99,7 @@ public final class MetadataClient implements Metadata {
   private final Environment environment;
   private final LeaderCalls calls;
   private final NodeCache cache;
-  private final Holdings holdings;
+  private final FileLeases fileLeases;
   private final Commands commands;
   private final CachedQueries queries;
 
@@ -114,20 +114,21 @@ public final class MetadataClient implements Metadata {
    */
   public MetadataClient(
       Environment environment, List<RpcClient> replicas, MetadataClientOptions options) {
-    this(environment, Replicas.of(replicas), options);
+    this(environment, KnownMetaReplicas.of(replicas), options);
   }
 
   /** The caller closes the replicas, after this client. */
-  public MetadataClient(Environment environment, Replicas replicas, MetadataClientOptions options) {
+  public MetadataClient(
+      Environment environment, KnownMetaReplicas replicas, MetadataClientOptions options) {
     this.environment = environment;
     this.cache = new NodeCache(environment);
     this.queries =
         new CachedQueries(cache, this::answerUnderLease, inode -> delegated().holds(inode));
-    this.holdings = new Holdings(cache, queries);
+    this.fileLeases = new FileLeases(cache, queries);
     this.evictions = new EvictionCalls(environment, this::callBehindJournal);
     this.known = new KnownNodes(environment, this::tryToListNodes, this::nodes);
     this.calls = new LeaderCalls(environment, replicas, options);
-    this.commands = new Commands(environment, calls, cache, holdings);
+    this.commands = new Commands(environment, calls, cache, fileLeases);
     this.locks = new LockCalls(environment, commands, calls, cache);
   }
 
@@ -200,8 +201,8 @@ public final class MetadataClient implements Metadata {
   }
 
   @Override
-  public @Nullable Holding holding(InodeId file) {
-    return holdings.of(file, commands.delegated());
+  public @Nullable FileLease holding(InodeId file) {
+    return fileLeases.of(file, commands.delegated());
   }
 
   @Override
@@ -225,7 +226,7 @@ public final class MetadataClient implements Metadata {
             .setMaxBytes(NEW_NAMES_BYTES)
             .setOnlyNew(true)
             .build();
-    return Messages.page(ask(Query.newBuilder().setList(list)).getPage());
+    return ProtoConversions.page(ask(Query.newBuilder().setList(list)).getPage());
   }
 
   @Override
@@ -243,7 +244,9 @@ public final class MetadataClient implements Metadata {
   @Override
   public long countNewerAtOrigins(InodeId directory, Instant since) {
     var rest =
-        NewerFilesQuery.newBuilder().setDirectory(directory.value()).setSince(Messages.time(since));
+        NewerFilesQuery.newBuilder()
+            .setDirectory(directory.value())
+            .setSince(ProtoConversions.time(since));
     long files = 0;
     do {
       NewerFiles counted = ask(Query.newBuilder().setNewerFiles(rest)).getNewerFiles();
@@ -267,7 +270,7 @@ public final class MetadataClient implements Metadata {
 
   @Override
   public void copyUp(InodeId file, Layout filled, long size, long allocatedBytes) {
-    var copied = CopiedBytes.newBuilder().setLayout(Messages.layout(filled));
+    var copied = CopiedBytes.newBuilder().setLayout(ProtoConversions.layout(filled));
     commands.send(
         Operations.copyUp(file, copied.setSize(size).setAllocatedBytes(allocatedBytes)), file);
   }
@@ -370,17 +373,17 @@ public final class MetadataClient implements Metadata {
 
   @Override
   public @Nullable Attributes openUnderLease(InodeId file) {
-    return holdings.open(file, commands.delegated());
+    return fileLeases.open(file, commands.delegated());
   }
 
   @Override
   public boolean closeUnderLease(InodeId file) {
-    return holdings.close(file);
+    return fileLeases.close(file);
   }
 
   @Override
   public void onDoubtfulOpens(Consumer<List<InodeId>> listener) {
-    holdings.listen(listener);
+    fileLeases.listen(listener);
   }
 
   @Override
@@ -414,7 +417,7 @@ public final class MetadataClient implements Metadata {
             .map(Closing::inode)
             .toArray(InodeId[]::new);
     Reply reply = commands.send(Operations.closeFiles(closings, commands.self()), changed);
-    return reply.getRemovals().getRemovalsList().stream().map(Messages::removal).toList();
+    return reply.getRemovals().getRemovalsList().stream().map(ProtoConversions::removal).toList();
   }
 
   @Override
@@ -492,11 +495,11 @@ public final class MetadataClient implements Metadata {
   }
 
   private static List<Export> exports(Reply reply) {
-    return reply.getExports().getExportsList().stream().map(Messages::export).toList();
+    return reply.getExports().getExportsList().stream().map(ProtoConversions::export).toList();
   }
 
   @Override
-  public void setExporter(InodeId inode, @Nullable Exporter exporter) {
+  public void setExporter(InodeId inode, @Nullable ExportingProcess exporter) {
     commands.send(Operations.exportFile(inode, exporter), inode);
   }
 
@@ -532,7 +535,7 @@ public final class MetadataClient implements Metadata {
   }
 
   private static List<ClusterNode> nodes(Reply reply) {
-    return reply.getNodes().getNodesList().stream().map(Messages::node).toList();
+    return reply.getNodes().getNodesList().stream().map(ProtoConversions::node).toList();
   }
 
   private @Nullable List<ClusterNode> tryToListNodes() {
@@ -670,7 +673,7 @@ public final class MetadataClient implements Metadata {
    * that are no longer among them are closed, unless they are open here.
    */
   public void inheritOpens(Set<InodeId> files) {
-    holdings.inherit(files);
+    fileLeases.inherit(files);
   }
 
   /**
@@ -719,8 +722,8 @@ public final class MetadataClient implements Metadata {
     return locks;
   }
 
-  Holdings holdings() {
-    return holdings;
+  FileLeases holdings() {
+    return fileLeases;
   }
 
   NodeCache cache() {
@@ -920,7 +923,9 @@ public final class MetadataClient implements Metadata {
   public List<Attributes> committedAttributes(Collection<Long> inodes) {
     Query.Builder query =
         Query.newBuilder().setCommittedAttributes(InodeList.newBuilder().addAllInodes(inodes));
-    return ask(query).getOpened().getAttributesList().stream().map(Messages::attributes).toList();
+    return ask(query).getOpened().getAttributesList().stream()
+        .map(ProtoConversions::attributes)
+        .toList();
   }
 
   /** The paths of those inodes that have a name and are not delegated, without a recall. */
@@ -989,7 +994,7 @@ public final class MetadataClient implements Metadata {
 
       @Override
       public void onUnclaimedOpen(Reply created) {
-        holdings.onUnclaimed(created);
+        fileLeases.onUnclaimed(created);
       }
 
       @Override
@@ -998,7 +1003,7 @@ public final class MetadataClient implements Metadata {
         for (long file : files) { // a stream would slow down each removal
           inodes.add(new InodeId(file));
         }
-        return holdings.report(inodes);
+        return fileLeases.report(inodes);
       }
 
       @Override
@@ -1013,10 +1018,10 @@ public final class MetadataClient implements Metadata {
   }
 
   private static Attributes attributes(Reply reply) {
-    return Messages.attributes(reply.getAttributes());
+    return ProtoConversions.attributes(reply.getAttributes());
   }
 
   private static Removal removal(Reply reply) {
-    return Messages.removal(reply.getRemoval());
+    return ProtoConversions.removal(reply.getRemoval());
   }
 }

@@ -3,10 +3,10 @@ package io.regionfs.metadata.client;
 import io.regionfs.base.model.Attributes;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.threads.Environment;
-import io.regionfs.metadata.Holding;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.FileLease;
 import io.regionfs.metadata.Metadata.ForgetListener;
 import io.regionfs.metadata.NameFilters;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.client.CachedInode.Place;
 import io.regionfs.proto.Grant;
 import io.regionfs.proto.NewAccessTime;
@@ -144,7 +144,7 @@ final class NodeCache {
   /** The inode of a name, by the lease on that inode. */
   @Nullable Attributes at(Place place) {
     InodeId inode = store.at(place);
-    Holding held =
+    FileLease held =
         inode == null
             ? null
             : find(inode, cached -> place.equals(cached.place()) ? cached.asked() : null);
@@ -153,7 +153,7 @@ final class NodeCache {
 
   long leasedNanos(InodeId inode) {
     long left = leasedNanos();
-    Holding held = left > 0 ? find(inode, CachedInode::holding) : null;
+    FileLease held = left > 0 ? find(inode, CachedInode::holding) : null;
     return held != null && !held.othersWrite() ? left : 0;
   }
 
@@ -301,8 +301,8 @@ final class NodeCache {
   /** Reads have moved access times. The cached attributes take them, and the leases stay. */
   void accessed(List<NewAccessTime> times) {
     for (NewAccessTime time : times) {
-      Instant atime = Messages.instant(time.getAtime());
-      Instant ctime = Messages.instant(time.getCtime());
+      Instant atime = ProtoConversions.instant(time.getAtime());
+      Instant ctime = ProtoConversions.instant(time.getCtime());
       store.update(
           time.getInode(),
           cached -> {

@@ -2,14 +2,14 @@ package io.regionfs.metadata.client;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.base.model.AttributeChange;
-import io.regionfs.base.model.Exporter;
+import io.regionfs.base.model.ExportingProcess;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Layout;
 import io.regionfs.base.model.Name;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.RegionStat;
-import io.regionfs.metadata.Messages;
 import io.regionfs.metadata.Metadata.Closing;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.proto.ChangeLayout;
 import io.regionfs.proto.Close;
 import io.regionfs.proto.CloseFiles;
@@ -37,7 +37,7 @@ final class Operations {
         Link.newBuilder()
             .setInode(inode.value())
             .setParent(parent.value())
-            .setName(Messages.bytes(name));
+            .setName(ProtoConversions.bytes(name));
     return Operation.newBuilder().setLink(link);
   }
 
@@ -45,7 +45,7 @@ final class Operations {
     Remove.Builder remove =
         Remove.newBuilder()
             .setParent(parent.value())
-            .setName(Messages.bytes(name))
+            .setName(ProtoConversions.bytes(name))
             .setDirectory(directory);
     return Operation.newBuilder().setRemove(remove);
   }
@@ -55,15 +55,15 @@ final class Operations {
     Rename.Builder rename =
         Rename.newBuilder()
             .setOldParent(oldParent.value())
-            .setOldName(Messages.bytes(oldName))
+            .setOldName(ProtoConversions.bytes(oldName))
             .setNewParent(newParent.value())
-            .setNewName(Messages.bytes(newName))
+            .setNewName(ProtoConversions.bytes(newName))
             .setFlags(flags);
     return Operation.newBuilder().setRename(rename);
   }
 
   static Operation.Builder setAttributes(InodeId inode, AttributeChange change) {
-    return Operation.newBuilder().setSetAttributes(Messages.setAttributes(inode, change));
+    return Operation.newBuilder().setSetAttributes(ProtoConversions.setAttributes(inode, change));
   }
 
   static Operation.Builder open(InodeId inode, NodeId node, boolean write, long mapper) {
@@ -91,7 +91,7 @@ final class Operations {
     for (Closing closing : closings) {
       Close.Builder close = message(closing.inode(), node, closing.stat());
       if (closing.mtimeBefore() != null) {
-        close.setMtimeBefore(Messages.time(closing.mtimeBefore()));
+        close.setMtimeBefore(ProtoConversions.time(closing.mtimeBefore()));
       }
       files.addCloses(close);
     }
@@ -101,7 +101,7 @@ final class Operations {
   private static Close.Builder message(InodeId inode, NodeId node, @Nullable RegionStat stat) {
     Close.Builder close = Close.newBuilder().setInode(inode.value()).setNode(node.value());
     if (stat != null) {
-      close.setSettled(Messages.settle(inode, stat));
+      close.setSettled(ProtoConversions.settle(inode, stat));
     }
 
     return close;
@@ -124,10 +124,10 @@ final class Operations {
     return Operation.newBuilder().setRemoveXattr(remove);
   }
 
-  static Operation.Builder exportFile(InodeId inode, @Nullable Exporter exporter) {
+  static Operation.Builder exportFile(InodeId inode, @Nullable ExportingProcess exporter) {
     ExportFile.Builder export = ExportFile.newBuilder().setInode(inode.value());
     if (exporter != null) {
-      export.setExporter(Messages.exporter(exporter));
+      export.setExporter(ProtoConversions.exporter(exporter));
     }
     return Operation.newBuilder().setExportFile(export);
   }
@@ -163,7 +163,7 @@ final class Operations {
         .setChangeLayout(
             ChangeLayout.newBuilder()
                 .setInode(file.value())
-                .setLayout(Messages.layout(next))
+                .setLayout(ProtoConversions.layout(next))
                 .setNode(by.value())
                 .setLost(lost));
   }

@@ -8,8 +8,8 @@ import io.regionfs.base.model.Layout;
 import io.regionfs.base.model.Name;
 import io.regionfs.base.model.RegionStat;
 import io.regionfs.base.model.Seal;
-import io.regionfs.metadata.Messages;
 import io.regionfs.metadata.Metadata.Entry;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.client.CachedInode.Place;
 import io.regionfs.metadata.client.CachedInode.Xattr;
 import io.regionfs.proto.DirectoryEntry;
@@ -159,16 +159,16 @@ final class PackedPage extends AbstractList<Entry> implements RandomAccess {
 
   private Shape putFile(int index, DirectoryPage message, ByteArrayOutputStream text) {
     DirectoryEntry entry = message.getEntries(index);
-    Attributes file = Messages.attributes(entry.getAttributes());
+    Attributes file = ProtoConversions.attributes(entry.getAttributes());
     int at = index * FIELDS;
     numbers[at + SHOWN_NUMBER] = file.shownNumber();
     numbers[at + SIZE] = file.size();
     numbers[at + DATA_VERSION] = file.storage().dataVersion();
     numbers[at + ALLOCATED] = file.allocatedBytes();
-    numbers[at + MTIME] = Messages.nanos(entry.getAttributes().getMtime());
-    numbers[at + CTIME] = Messages.nanos(entry.getAttributes().getCtime());
-    numbers[at + BTIME] = Messages.nanos(entry.getAttributes().getBtime());
-    accessTimes.set(index, Messages.nanos(entry.getAttributes().getAtime()));
+    numbers[at + MTIME] = ProtoConversions.nanos(entry.getAttributes().getMtime());
+    numbers[at + CTIME] = ProtoConversions.nanos(entry.getAttributes().getCtime());
+    numbers[at + BTIME] = ProtoConversions.nanos(entry.getAttributes().getBtime());
+    accessTimes.set(index, ProtoConversions.nanos(entry.getAttributes().getAtime()));
     List<ByteString> names = null;
     List<ByteString> withValue = new ArrayList<>(1);
     if (entry.getXattrSet() > 0 && entry.getXattrSet() <= message.getXattrSetsCount()) {
@@ -255,7 +255,8 @@ final class PackedPage extends AbstractList<Entry> implements RandomAccess {
   /** Takes the access time of the same version of the file, if it is later. */
   void putAccessTime(int index, Attributes file) {
     if (file.ctime().equals(time(numbers[index * FIELDS + CTIME]))) {
-      accessTimes.accumulateAndGet(index, Messages.nanos(Messages.time(file.atime())), Math::max);
+      accessTimes.accumulateAndGet(
+          index, ProtoConversions.nanos(ProtoConversions.time(file.atime())), Math::max);
     }
   }
 

@@ -6,7 +6,7 @@ import io.regionfs.base.model.InodeId;
 import io.regionfs.base.threads.Workers;
 import io.regionfs.metadata.DelegatedDirectories;
 import io.regionfs.metadata.RecentOpens;
-import io.regionfs.net.rpc.Refusal;
+import io.regionfs.net.rpc.ErrorReplies;
 import io.regionfs.net.rpc.RpcHandler;
 import io.regionfs.net.rpc.RpcResponder;
 import io.regionfs.proto.Recall;
@@ -19,11 +19,11 @@ import java.util.function.Supplier;
 /**
  * Answers recalls of the metadata service. It answers after the node's cache and its {@link
  * io.regionfs.metadata.Metadata.ForgetListener} have dropped the inodes. The answer lists those
- * that are open under a lease ({@link Holdings}).
+ * that are open under a lease ({@link FileLeases}).
  */
 public final class RecallHandler implements RpcHandler, AutoCloseable {
   private final NodeCache cache;
-  private final Holdings opens;
+  private final FileLeases opens;
   private final RecentOpens recentOpens;
   private final LockCalls locks;
   private final Supplier<DelegatedDirectories> delegated;
@@ -50,7 +50,7 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
   @Override
   public void handle(Request request, RpcResponder responder) {
     if (!request.hasRecall()) {
-      responder.reply(Refusal.of(Errno.EINVAL, "not a recall"));
+      responder.reply(ErrorReplies.of(Errno.EINVAL, "not a recall"));
       return;
     }
     try {
@@ -64,7 +64,7 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
         executor.execute(() -> answer(request.getRecall(), responder));
       }
     } catch (RejectedExecutionException e) {
-      responder.reply(Refusal.of(Errno.EAGAIN, "this node ends"));
+      responder.reply(ErrorReplies.of(Errno.EAGAIN, "this node ends"));
     }
   }
 
@@ -73,7 +73,7 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
       delegated.get().quotas().returnAllowances(recall.getAllowances().getAllowancesList());
       return Reply.getDefaultInstance();
     } catch (FsException e) {
-      return Refusal.of(e.errno(), "allowances were not returned: " + e.getMessage());
+      return ErrorReplies.of(e.errno(), "allowances were not returned: " + e.getMessage());
     }
   }
 
@@ -85,7 +85,7 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
       List<Long> inodes = recall.getLookedList().stream().filter(inode -> inode != 0).toList();
       return Reply.newBuilder().setSentJournal(delegated.get().onLook(inodes)).build();
     } catch (FsException e) {
-      return Refusal.of(e.errno(), "the journal was not sent: " + e.getMessage());
+      return ErrorReplies.of(e.errno(), "the journal was not sent: " + e.getMessage());
     }
   }
 
@@ -105,7 +105,7 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
       }
       recallDelegated(recall);
     } catch (RuntimeException e) {
-      responder.reply(Refusal.of(Errno.EIO, "could not forget: " + e));
+      responder.reply(ErrorReplies.of(Errno.EIO, "could not forget: " + e));
       return;
     }
     List<Long> open = recall.getAll() ? opens.reportAll() : opens.report(inodes);

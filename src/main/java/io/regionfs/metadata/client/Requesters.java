@@ -1,8 +1,8 @@
 package io.regionfs.metadata.client;
 
 import io.regionfs.base.model.Credentials;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.Requester;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
@@ -45,12 +45,12 @@ final class Requesters {
    */
   Reply send(Request.Builder request, Function<Request.Builder, Reply> service) {
     Requester requester = current.orElse(Optional.empty()).orElse(null);
-    if (requester == null || Description.of(request.getOperation()).permission() == null) {
+    if (requester == null || CommandDescription.of(request.getOperation()).permission() == null) {
       return service.apply(request);
     }
     int uid = requester.known().uid();
     if (!inGroups.contains(uid)) {
-      request.setCaller(Messages.caller(requester.known()));
+      request.setCaller(ProtoConversions.caller(requester.known()));
       Reply reply = service.apply(request);
       if (!reply.getCallerIncomplete()) {
         return reply;
@@ -64,7 +64,7 @@ final class Requesters {
     if (complete == null || complete.groups().size() > MOST_GROUPS) {
       request.clearCaller();
     } else {
-      request.setCaller(Messages.caller(complete));
+      request.setCaller(ProtoConversions.caller(complete));
     }
     return service.apply(request);
   }

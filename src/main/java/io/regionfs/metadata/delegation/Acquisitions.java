@@ -2,7 +2,7 @@ package io.regionfs.metadata.delegation;
 
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.threads.Environment;
-import io.regionfs.metadata.Description;
+import io.regionfs.metadata.CommandDescription;
 import io.regionfs.metadata.state.AcquisitionChoice;
 import io.regionfs.metadata.state.DelegatedNamespace;
 import io.regionfs.proto.AcquireInodes;
@@ -84,7 +84,7 @@ final class Acquisitions {
   }
 
   /** This node lacks inodes for a command. Returns the directories in which it should ask. */
-  Deque<Long> onMiss(DelegatedNamespace names, Description command) {
+  Deque<Long> onMiss(DelegatedNamespace names, CommandDescription command) {
     // A file comes only with its own directory, and is of no use without that of its new name.
     List<Long> directories =
         command.operation().hasLink() && names.knows(command.operation().getLink().getParent())
@@ -108,7 +108,7 @@ final class Acquisitions {
   }
 
   /** {@link #onAnswer} or {@link #onFailure} follows. */
-  Step begin(long directory, List<Long> lacking) {
+  NextAction begin(long directory, List<Long> lacking) {
     long now = environment.nanos();
     int changes = use.missed(directory, now);
     mostInodes = now - lastAcquired < SOON_NANOS ? mostInodes : FIRST_INODES;
@@ -123,7 +123,7 @@ final class Acquisitions {
             .setTakesVital(changes >= DirectoryUse.WORTHWHILE && journal.replicated.isAvailable())
             .build();
     asking = request;
-    return new Step.Acquire(request);
+    return new NextAction.Acquire(request);
   }
 
   private AcquireInodes end() {
@@ -172,8 +172,10 @@ final class Acquisitions {
    * A call to the service waits a little for the directory that is being acquired. It could need
    * that directory, which would then be returned at once.
    */
-  Step stepBeforeService(Caller caller) {
+  NextAction stepBeforeService(Caller caller) {
     long left = ACQUIRING_NANOS - (environment.nanos() - caller.start);
-    return asking == null || left <= 0 || journal.isRefused() ? Step.NONE : new Step.Wait(left);
+    return asking == null || left <= 0 || journal.isRefused()
+        ? NextAction.NONE
+        : new NextAction.Wait(left);
   }
 }

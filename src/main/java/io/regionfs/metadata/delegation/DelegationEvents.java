@@ -88,16 +88,16 @@ final class DelegationEvents implements AutoCloseable {
   }
 
   /** Repeats the event of a blocking call until it returns something else than a wait. */
-  Step nextStep(Caller caller, Function<DelegationState, Step> event) {
+  NextAction nextStep(Caller caller, Function<DelegationState, NextAction> event) {
     try {
       lock.lockInterruptibly();
       try {
-        Step step = event.apply(state);
-        while (step instanceof Step.Wait wait) {
+        NextAction action = event.apply(state);
+        while (action instanceof NextAction.Wait wait) {
           awaitChange(Math.min(wait.mostNanos(), nanosLeft(caller)));
-          step = event.apply(state);
+          action = event.apply(state);
         }
-        return step;
+        return action;
       } finally {
         leave();
       }
@@ -108,7 +108,7 @@ final class DelegationEvents implements AutoCloseable {
 
   /** Returns when the state is as wanted. */
   void await(Caller caller, Predicate<DelegationState> wanted) {
-    Step _ = nextStep(caller, now -> wanted.test(now) ? Step.NONE : Step.WAIT);
+    NextAction _ = nextStep(caller, now -> wanted.test(now) ? NextAction.NONE : NextAction.WAIT);
   }
 
   @SuppressWarnings("WaitNotInLoop") // the caller loops

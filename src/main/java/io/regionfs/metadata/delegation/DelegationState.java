@@ -6,10 +6,10 @@ import io.regionfs.base.model.HeapLimit;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.RequestProgress;
 import io.regionfs.base.threads.Environment;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.Trait;
 import io.regionfs.metadata.DelegatedDirectories.Client;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.Trait;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.delegation.Durability.Place;
 import io.regionfs.metadata.state.DelegatedNamespace;
 import io.regionfs.metadata.state.commands.Footprint;
@@ -37,7 +37,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The inodes that are delegated to this node. Only {@link DelegationEvents} change this state. An
- * event makes no call and no transfer, and does not wait: it returns that as a {@link Step}.
+ * event makes no call and no transfer, and does not wait: it returns that as a {@link NextAction}.
  *
  * <p>An inode:
  *
@@ -188,29 +188,29 @@ final class DelegationState {
 
   // ---- queries and commands
 
-  Step onQuery(Query query, Caller caller) {
+  NextAction onQuery(Query query, Caller caller) {
     if (journal.isSuspended() || frozen.contains(Footprint.of(query))) {
-      return Step.WAIT;
+      return NextAction.WAIT;
     }
     boolean covered = names.covers(query);
     if (covered && outdated && names.count() > 0) {
       return beginReturnOfAll();
     }
     if (covered && (client.isLeaseHeld() || durability.isReserved(names, Footprint.of(query)))) {
-      return new Step.Answered(names.query(query));
+      return new NextAction.Answered(names.query(query));
     }
     // The service would deny an inode that is only in the journal.
     if ((covered && journal.isPending(journal.position()))
         || awaitsReturn(List.of(Footprint.of(query)))) {
-      return Step.WAIT;
+      return NextAction.WAIT;
     }
-    return covered ? Step.NONE : acquisitions.stepBeforeService(caller);
+    return covered ? NextAction.NONE : acquisitions.stepBeforeService(caller);
   }
 
-  Step onCommand(Description command, Caller caller) {
+  NextAction onCommand(CommandDescription command, Caller caller) {
     List<Long> footprint = names.footprint(command);
     if (journal.isSuspended() || frozen.containsAny(footprint)) {
-      return Step.WAIT;
+      return NextAction.WAIT;
     }
     if (outdated) {
       return beginReturnOfAll();
@@ -222,25 +222,25 @@ final class DelegationState {
       return stepBeforeService(command, footprint, caller);
     }
     if (!quotas.hasRoomFor(names, command.operation())) {
-      Step ask = quotas.askRoomFor(names, command.operation());
+      NextAction ask = quotas.askRoomFor(names, command.operation());
       return ask != null ? ask : stepBeforeService(command, footprint, caller);
     }
     return stepToApply(command, footprint, caller);
   }
 
   /** For a command that this node can decide. */
-  private Step stepToApply(Description command, List<Long> footprint, Caller caller) {
+  private NextAction stepToApply(CommandDescription command, List<Long> footprint, Caller caller) {
     List<Long> trees = durability.treesOf(names, command, footprint);
-    Step first = command.is(Trait.LEASE_BOUND) ? null : stepBeforeChange(command, trees);
+    NextAction first = command.is(Trait.LEASE_BOUND) ? null : stepBeforeChange(command, trees);
     if (first != null) {
       return first;
     }
     if (!journal.isActive()) {
       journal.askToActivate();
-      return Step.WAIT;
+      return NextAction.WAIT;
     }
     if (journal.isFull(command.makesInode())) {
-      return Step.WAIT;
+      return NextAction.WAIT;
     }
     if (!durability.areReserved(trees) && !client.isLeaseHeld()) {
       return stepBeforeService(command, footprint, caller);
@@ -251,13 +251,14 @@ final class DelegationState {
   }
 
   /** Null if the journal has the reservations and backups that suit the change. */
-  private @Nullable Step stepBeforeChange(Description command, @Nullable List<Long> trees) {
+  private @Nullable NextAction stepBeforeChange(
+      CommandDescription command, @Nullable List<Long> trees) {
     // A forwarded command may put anything into a frozen directory.
     boolean shares =
         (trees == null && names.privateInodes().addsShared(command))
             || (!frozen.isEmpty() && names.movesDirectory(command));
     if (shares && !durability.giveUpTreesAround(names, command)) {
-      return Step.WAIT;
+      return NextAction.WAIT;
     }
     if (trees != null && !frozen.isAnyWithin(names, trees) && !shares) {
       journal.reserved.want(trees, environment.nanos());
@@ -273,11 +274,11 @@ final class DelegationState {
     }
     // If no other host takes the journal, files with copies go back. Other changes wait for
     // commits.
-    Step open = journal.replicated.stepToOpen(backups);
+    NextAction open = journal.replicated.stepToOpen(backups);
     return open != null || forFiles == 0 ? open : beginReturn(names.backups().count());
   }
 
-  private void noteUse(Description command, List<Long> footprint) {
+  private void noteUse(CommandDescription command, List<Long> footprint) {
     if (JournalState.mayBeLost(command)) {
       return;
     }
@@ -291,21 +292,22 @@ final class DelegationState {
   }
 
   /** Whether the service has to decide although this node has all that the operation names. */
-  private boolean needsService(Description command) {
+  private boolean needsService(CommandDescription command) {
     return !names.isLocal(command)
         || (command.operation().getCreate().getReplicas() > 1 && !journal.replicated.isAvailable())
         || quotas.needsService(names, command.operation());
   }
 
   /** For an operation that this node cannot decide. An acquisition may change that. */
-  private Step stepBeforeService(Description command, List<Long> footprint, Caller caller) {
+  private NextAction stepBeforeService(
+      CommandDescription command, List<Long> footprint, Caller caller) {
     List<Long> lacking = footprint.stream().filter(inode -> !names.knows(inode)).toList();
     if (caller.toAcquire == null) {
       boolean helps = !lacking.isEmpty() && !needsService(command);
       caller.toAcquire = helps ? acquisitions.onMiss(names, command) : new ArrayDeque<>(0);
     }
     if (awaitsReturn(footprint)) {
-      return Step.WAIT;
+      return NextAction.WAIT;
     }
     if (!caller.toAcquire.isEmpty() && acquisitions.mayBegin() && takesMore()) {
       return acquisitions.begin(caller.toAcquire.remove(), lacking);
@@ -316,22 +318,23 @@ final class DelegationState {
     if (!others.isEmpty()) {
       return beginReturn(others);
     }
-    Step step = footprint.isEmpty() ? Step.NONE : acquisitions.stepBeforeService(caller);
-    if (kept.isEmpty() || step instanceof Step.Wait) {
-      return step;
+    NextAction action =
+        footprint.isEmpty() ? NextAction.NONE : acquisitions.stepBeforeService(caller);
+    if (kept.isEmpty() || action instanceof NextAction.Wait) {
+      return action;
     }
-    return durability.giveUpTreesAround(names, command) ? frozen.freeze(kept) : Step.WAIT;
+    return durability.giveUpTreesAround(names, command) ? frozen.freeze(kept) : NextAction.WAIT;
   }
 
   /**
    * @param reply null: the outcome is not known
    */
-  Step onForwarded(Forwarded command, @Nullable Reply reply) {
+  NextAction onForwarded(Forwarded command, @Nullable Reply reply) {
     List<Long> unknown = frozen.onOutcome(names, command, reply);
     if (reply != null && reply.getForwarded().getInodesCount() > 0) {
       clock.heard(reply.getForwarded().getInodes(0).getMtime(), 0);
     }
-    return unknown.isEmpty() ? Step.NONE : beginReturn(unknown);
+    return unknown.isEmpty() ? NextAction.NONE : beginReturn(unknown);
   }
 
   /**
@@ -342,14 +345,14 @@ final class DelegationState {
     return journal.returnsAny() && (!journal.isRefused() || returning.containsAny(named));
   }
 
-  Step onAllowanceRequest(RequestAllowance request, Caller caller) {
+  NextAction onAllowanceRequest(RequestAllowance request, Caller caller) {
     if (names.knows(request.getInode())) {
-      Description charge =
-          Description.of(Operation.newBuilder().setRequestAllowance(request).build());
+      CommandDescription charge =
+          CommandDescription.of(Operation.newBuilder().setRequestAllowance(request).build());
       return quotas.onRequest(names, request, caller, () -> apply(charge, List.of(), null));
     }
     boolean returns = returning.containsAny(List.of(request.getInode()));
-    return returns ? new Step.BehindJournal(journal.position()) : Step.NONE;
+    return returns ? new NextAction.BehindJournal(journal.position()) : NextAction.NONE;
   }
 
   /**
@@ -361,19 +364,23 @@ final class DelegationState {
       if (names.isClosed(file)) {
         Open.Builder open = Open.newBuilder().setInode(file).setNode(node);
         var _ =
-            apply(Description.of(Operation.newBuilder().setOpen(open).build()), List.of(), null);
+            apply(
+                CommandDescription.of(Operation.newBuilder().setOpen(open).build()),
+                List.of(),
+                null);
       }
     }
   }
 
-  private Step.Applied apply(Description asked, List<Long> footprint, @Nullable List<Long> trees) {
+  private NextAction.Applied apply(
+      CommandDescription asked, List<Long> footprint, @Nullable List<Long> trees) {
     ReplicatedJournal replicated = journal.replicated;
     int backups = names.backups().ofNewFile(asked.operation());
     Operation operation = replicated.withBackups(asked.operation(), backups, node);
     Command command =
         Command.newBuilder()
             .setOperation(operation)
-            .setStamp(Messages.time(clock.nextStamp()))
+            .setStamp(ProtoConversions.time(clock.nextStamp()))
             .setNewInode(asked.makesInode() ? journal.takeNumber() : 0)
             .build();
     Reply reply = names.apply(command);
@@ -401,12 +408,13 @@ final class DelegationState {
     }
     Place place = durability.onApplied(names, asked, reply, footprint, trees);
     boolean optional = place == Place.THIS_HOST;
-    Step.Transfer transfer = replicated.add(node, journal.id(), number, command, made, optional);
+    NextAction.Transfer transfer =
+        replicated.add(node, journal.id(), number, command, made, optional);
     safe &= place != Place.LOG;
     if (safe && optional && done && Durability.isChange(asked)) {
       safe = journal.acknowledge(journal.position());
     }
-    return new Step.Applied(
+    return new NextAction.Applied(
         DistantFiles.withoutRemovals(reply, node),
         journal.position(),
         safe,
@@ -423,7 +431,7 @@ final class DelegationState {
   private @Nullable Attributes makeRegion(Command command, Reply reply) {
     Attributes replicated =
         reply.getAttributes().getCopiesCount() > 0
-            ? Messages.attributes(reply.getAttributes())
+            ? ProtoConversions.attributes(reply.getAttributes())
             : null;
     try {
       if (replicated != null) {
@@ -439,17 +447,17 @@ final class DelegationState {
 
   // ---- returning inodes
 
-  Step onRecall(List<Long> inodes, boolean forOthers) {
+  NextAction onRecall(List<Long> inodes, boolean forOthers) {
     returnUnknown(inodes);
     List<Long> held = inodes.stream().filter(names::holds).toList();
     if (!forOthers) {
       held.stream().filter(names::evicts).forEach(use::onBorrowed);
     }
-    return held.isEmpty() ? Step.NONE : beginReturn(forOthers ? withTreeWalk(held) : held);
+    return held.isEmpty() ? NextAction.NONE : beginReturn(forOthers ? withTreeWalk(held) : held);
   }
 
   /** Others ask about these inodes. Every path begins in the root, so it goes back at once. */
-  Step onLook(List<Long> inodes) {
+  NextAction onLook(List<Long> inodes) {
     if (!acquisitions.isInProgress()) {
       returnUnknown(inodes);
     }
@@ -461,7 +469,7 @@ final class DelegationState {
         unwanted.add(names.holds(directory) ? directory : inode);
       }
     }
-    return unwanted.isEmpty() ? Step.NONE : beginReturn(withTreeWalk(List.copyOf(unwanted)));
+    return unwanted.isEmpty() ? NextAction.NONE : beginReturn(withTreeWalk(List.copyOf(unwanted)));
   }
 
   /**
@@ -484,26 +492,27 @@ final class DelegationState {
     return Stream.concat(needed.stream(), next).toList();
   }
 
-  Step beginReturnOfAll() {
-    return names.count() == 0 ? Step.NONE : beginReturn(names.all());
+  NextAction beginReturnOfAll() {
+    return names.count() == 0 ? NextAction.NONE : beginReturn(names.all());
   }
 
   /** {@link #onDropped} follows. Commands go on until then. */
-  private Step beginReturn(List<Long> inodes) {
+  private NextAction beginReturn(List<Long> inodes) {
     leaving++;
-    return new Step.Return(inodes, names.withFiles(inodes).stream().map(InodeId::new).toList());
+    return new NextAction.Return(
+        inodes, names.withFiles(inodes).stream().map(InodeId::new).toList());
   }
 
   /** The kernel has dropped the inodes. */
-  void onDropped(Step.Return step) {
+  void onDropped(NextAction.Return action) {
     leaving--;
-    List<Long> left = names.withFiles(step.wanted());
+    List<Long> left = names.withFiles(action.wanted());
 
     openForReaders(left);
     names.remove(left);
     outdated &= names.count() > 0;
     frozen.onReturned(left);
-    step.wanted().forEach(use::onReturned);
+    action.wanted().forEach(use::onReturned);
     if (!journal.returnsAny()) {
       returning.clear();
     }
@@ -518,7 +527,7 @@ final class DelegationState {
   /** The service has answered a call of the journal. */
   void onAnswer(Operation sent, Reply reply, long callNanos) {
     if (reply.hasClock()) {
-      clock.heard(Messages.nanos(reply.getClock()), callNanos);
+      clock.heard(ProtoConversions.nanos(reply.getClock()), callNanos);
     }
     if (journal.onAnswer(sent, reply)) {
       names.committed();

@@ -1,6 +1,6 @@
 package io.regionfs.metadata.delegation;
 
-import io.regionfs.metadata.Description;
+import io.regionfs.metadata.CommandDescription;
 import io.regionfs.proto.Removal;
 import io.regionfs.proto.RemovalList;
 import io.regionfs.proto.Reply;
@@ -17,7 +17,7 @@ final class DistantFiles {
    * Whether the command makes such a file. Its home must not have bytes of a file that the service
    * never hears of.
    */
-  static boolean isMade(Description command, Reply reply, int node) {
+  static boolean isMade(CommandDescription command, Reply reply, int node) {
     int home = reply.getAttributes().getHome();
     return command.makesInode() && home != 0 && home != node;
   }

@@ -1,7 +1,7 @@
 package io.regionfs.metadata.delegation;
 
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.Trait;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.Trait;
 import io.regionfs.metadata.state.DelegatedNamespace;
 import io.regionfs.metadata.state.records.Delegations;
 import io.regionfs.proto.Operation;
@@ -47,7 +47,7 @@ final class Durability {
   }
 
   /** Whether a program would miss the command. */
-  static boolean isChange(Description command) {
+  static boolean isChange(CommandDescription command) {
     return !command.is(Trait.LEASE_BOUND) && !command.operation().hasRequestAllowance();
   }
 
@@ -80,7 +80,7 @@ final class Durability {
    *
    * @return whether no reserved tree contains them
    */
-  boolean giveUpTreesAround(DelegatedNamespace names, Description command) {
+  boolean giveUpTreesAround(DelegatedNamespace names, CommandDescription command) {
     if (alone || journal.reserved.isEmpty()) {
       return true;
     }
@@ -94,7 +94,7 @@ final class Durability {
 
   /** The trees that a command changes; null if it reaches beyond private trees. */
   @Nullable List<Long> treesOf(
-      DelegatedNamespace names, Description command, List<Long> footprint) {
+      DelegatedNamespace names, CommandDescription command, List<Long> footprint) {
     if (!command.is(Trait.LEASE_BOUND)) {
       footprint.forEach(inode -> names.privateInodes().onUse(names.directoryOf(inode)));
     }
@@ -120,7 +120,7 @@ final class Durability {
    */
   Place onApplied(
       DelegatedNamespace names,
-      Description command,
+      CommandDescription command,
       Reply reply,
       List<Long> footprint,
       @Nullable List<Long> trees) {
@@ -157,7 +157,7 @@ final class Durability {
 
   /** Bytes at a third host must not outlive an earlier change of their file's mode or name. */
   private boolean precedesDistantWrite(
-      DelegatedNamespace names, Description command, List<Long> footprint) {
+      DelegatedNamespace names, CommandDescription command, List<Long> footprint) {
     boolean written = false;
     for (long file : footprint) {
       if (names.hasBytesBeyond(file, journal.replicated.hosts())) {

@@ -40,11 +40,11 @@ final class FrozenDirectories {
   }
 
   /** {@link #onOutcome} follows. */
-  Step freeze(List<Long> directories) {
+  NextAction freeze(List<Long> directories) {
     Forwarded command =
         Forwarded.newBuilder().setHolder(journal.epoch()).addAllDirectories(directories).build();
     directories.forEach(directory -> commands.put(directory, command));
-    return new Step.Forward(command, journal.position());
+    return new NextAction.Forward(command, journal.position());
   }
 
   /**

@@ -4,8 +4,8 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.threads.Environment;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.Trait;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.Trait;
 import io.regionfs.metadata.server.MetadataOptions;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Delegated;
@@ -232,7 +232,11 @@ final class JournalState {
   boolean add(Command command) {
     try {
       files.append(
-          node, id, queue.next(), command, mayBeLost(Description.of(command.getOperation())));
+          node,
+          id,
+          queue.next(),
+          command,
+          mayBeLost(CommandDescription.of(command.getOperation())));
     } catch (IOException e) {
       LOG.debug("A command is not in the journal", e);
       unwritten = queue.next();
@@ -246,7 +250,7 @@ final class JournalState {
    * Whether the command means nothing once this process has ended, because it only ends an open or
    * begins one for reading. The node's next process joins the cluster, which ends all of them.
    */
-  static boolean mayBeLost(Description command) {
+  static boolean mayBeLost(CommandDescription command) {
     return command.is(Trait.LEASE_BOUND) && !command.is(Trait.LOCKS);
   }
 

@@ -1,7 +1,7 @@
 package io.regionfs.metadata.delegation;
 
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.Trait;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.Trait;
 import java.util.List;
 
 /**
@@ -29,14 +29,14 @@ final class KnownParents {
   }
 
   /** The directories in which an operation changes something, as far as they are known. */
-  List<Long> changedBy(Description command) {
+  List<Long> changedBy(CommandDescription command) {
     boolean changesSubject =
         command.is(Trait.DELEGABLE) && command.is(Trait.WRITES) && command.target() == null;
     return parentOf(changesSubject ? command.subject() : 0, command);
   }
 
   /** The directory of a file that an operation changes; if unknown, those of the changed names. */
-  List<Long> parentOf(long inode, Description command) {
+  List<Long> parentOf(long inode, CommandDescription command) {
     long parent = inode != 0 && inodes[place(inode)] == inode ? parents[place(inode)] : 0;
     return parent == 0 ? command.directories() : List.of(parent);
   }

@@ -7,9 +7,9 @@ import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.metadata.AllowanceService.Allowance;
+import io.regionfs.metadata.CommandDescription;
 import io.regionfs.metadata.DelegatedDirectories;
 import io.regionfs.metadata.DelegatedQuotas;
-import io.regionfs.metadata.Description;
 import io.regionfs.metadata.JournalBackups;
 import io.regionfs.metadata.delegation.JournalState.Position;
 import io.regionfs.metadata.state.HeapNeeds;
@@ -44,7 +44,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The blocking shell around {@link DelegationState}, which has the rules. A thread brings an event,
- * does the {@link Step} that it gets, and brings the outcome as another event. All calls and
+ * does the {@link NextAction} that it gets, and brings the outcome as another event. All calls and
  * transfers are made here, between events, so none of them stops another thread.
  */
 public final class LocalDirectories implements DelegatedDirectories, AutoCloseable {
@@ -146,20 +146,20 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     }
     Query query = builder.build();
     Caller caller = caller();
-    Step last = takeSteps(caller, state -> state.onQuery(query, caller));
-    return last instanceof Step.Answered answered ? answered.reply() : null;
+    NextAction last = takeSteps(caller, state -> state.onQuery(query, caller));
+    return last instanceof NextAction.Answered answered ? answered.reply() : null;
   }
 
   @Override
   public @Nullable Reply execute(Operation.Builder builder) {
-    Description command = Description.of(builder.build());
+    CommandDescription command = CommandDescription.of(builder.build());
     makeRoom(command);
     if (isUnused() && parents.changedBy(command).isEmpty()) {
       return null;
     }
     Caller caller = caller();
-    Step last = takeSteps(caller, state -> state.onCommand(command, caller));
-    while (last instanceof Step.Applied applied) {
+    NextAction last = takeSteps(caller, state -> state.onCommand(command, caller));
+    while (last instanceof NextAction.Applied applied) {
       try {
         if (secure(applied, caller)) {
           return applied.reply();
@@ -173,7 +173,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
       command.progress().undone();
       last = takeSteps(caller, state -> state.onCommand(command, caller));
     }
-    if (last instanceof Step.Forward forward) {
+    if (last instanceof NextAction.Forward forward) {
       try {
         awaitCommit(forward.position(), caller);
       } catch (RuntimeException e) {
@@ -216,7 +216,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   }
 
   /** Returns all directories if the heap is full. The service then decides about the operation. */
-  private void makeRoom(Description command) {
+  private void makeRoom(CommandDescription command) {
     long bytes = holdsAny.getAsBoolean() || heap.isFull() ? HeapNeeds.of(command) : 0;
     if (bytes != 0 && !heap.admits(bytes) && holdsAny.getAsBoolean()) {
       giveBack(events.call(DelegationState::beginReturnOfAll));
@@ -274,16 +274,16 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
   // ---- steps
 
   /** Returns the step that ends the call. */
-  private Step takeSteps(Caller caller, Function<DelegationState, Step> event) {
+  private NextAction takeSteps(Caller caller, Function<DelegationState, NextAction> event) {
     while (true) {
-      Step step = events.nextStep(caller, event);
-      switch (step) {
-        case Step.Acquire acquire -> acquire(acquire.request());
-        case Step.Return _ -> giveBack(step);
-        case Step.OpenBackups open -> openBackups(open.hosts());
-        case Step.AwaitRoom room -> awaitRoom(room, caller);
+      NextAction action = events.nextStep(caller, event);
+      switch (action) {
+        case NextAction.Acquire acquire -> acquire(acquire.request());
+        case NextAction.Return _ -> giveBack(action);
+        case NextAction.OpenBackups open -> openBackups(open.hosts());
+        case NextAction.AwaitRoom room -> awaitRoom(room, caller);
         default -> {
-          return step;
+          return action;
         }
       }
     }
@@ -323,8 +323,8 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     return all.build();
   }
 
-  private void giveBack(Step step) {
-    if (step instanceof Step.Return begun) {
+  private void giveBack(NextAction action) {
+    if (action instanceof NextAction.Return begun) {
       service.forget(begun.leaving());
       events.run(state -> state.onDropped(begun));
     }
@@ -341,7 +341,7 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     }
   }
 
-  private void awaitRoom(Step.AwaitRoom room, Caller caller) {
+  private void awaitRoom(NextAction.AwaitRoom room, Caller caller) {
     try {
       events.await(caller, state -> state.journal.ledger.isAnswered(room.batch()));
     } finally {
@@ -354,9 +354,9 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
    *
    * @return false if the lease has ended first, and the command has no effect
    */
-  private boolean secure(Step.Applied applied, Caller caller) {
+  private boolean secure(NextAction.Applied applied, Caller caller) {
     boolean safe = applied.safe();
-    Step.Transfer transfer = applied.transfer();
+    NextAction.Transfer transfer = applied.transfer();
     if (transfer != null && !transfer.session().sendAdded()) {
       safe &= transfer.optional();
       if (transfer.made() != null) {
@@ -440,13 +440,13 @@ public final class LocalDirectories implements DelegatedDirectories, AutoCloseab
     @Override
     public @Nullable Allowance allow(RequestAllowance request) {
       Caller caller = new Caller(environment.nanos(), true);
-      Step last = takeSteps(caller, state -> state.onAllowanceRequest(request, caller));
-      if (last instanceof Step.Allowed allowed) {
+      NextAction last = takeSteps(caller, state -> state.onAllowanceRequest(request, caller));
+      if (last instanceof NextAction.Allowed allowed) {
         return allowed.charge() == null || secure(allowed.charge(), caller())
             ? allowed.allowance()
             : null;
       }
-      if (last instanceof Step.BehindJournal behind) {
+      if (last instanceof NextAction.BehindJournal behind) {
         events.await(caller, state -> !state.journal.isPending(behind.position()));
       }
       return null;

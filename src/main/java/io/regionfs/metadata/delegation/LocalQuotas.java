@@ -73,7 +73,7 @@ final class LocalQuotas {
   }
 
   /** For a command without room. Null if no allowance can be asked for. */
-  @Nullable Step askRoomFor(DelegatedNamespace names, Operation operation) {
+  @Nullable NextAction askRoomFor(DelegatedNamespace names, Operation operation) {
     return ask(Objects.requireNonNull(scopeOfNew(names, operation)), ONE_INODE);
   }
 
@@ -85,13 +85,13 @@ final class LocalQuotas {
     }
   }
 
-  private @Nullable Step ask(QuotaScope scope, Amount amount) {
+  private @Nullable NextAction ask(QuotaScope scope, Amount amount) {
     Account account = ledger.open(scope);
     if (account == null) {
       return null;
     }
     account.onWait(amount);
-    return new Step.AwaitRoom(account, amount, ledger.demand());
+    return new NextAction.AwaitRoom(account, amount, ledger.demand());
   }
 
   // ---- memory
@@ -113,30 +113,30 @@ final class LocalQuotas {
    *
    * @param charge applies the request as a command
    */
-  Step onRequest(
+  NextAction onRequest(
       DelegatedNamespace names,
       RequestAllowance request,
       Caller caller,
-      Supplier<Step.Applied> charge) {
+      Supplier<NextAction.Applied> charge) {
     if (caller.refusedRoom) {
-      return new Step.BehindJournal(journal.position());
+      return new NextAction.BehindJournal(journal.position());
     }
     QuotaScope scope = limiting(names.scopeOf(request.getInode()));
     Account account = scope == null ? null : current(scope);
     if (scope == null || (account != null && !account.limitsBytes())) {
-      return new Step.Allowed(new Allowance(0, true, version, false), null);
+      return new NextAction.Allowed(new Allowance(0, true, version, false), null);
     }
     if (journal.isSuspended() || journal.isFull(false)) {
-      return Step.WAIT;
+      return NextAction.WAIT;
     }
     Amount more = new Amount(0, request.getLeast() - request.getHeld());
     boolean small = more.bytes() == 0 || request.getLeast() <= SMALL_FILE_BYTES;
     if (small && account != null && account.has(more) && journal.isActive()) {
       ledger.take(account, more, journal.nextCommand());
       Allowance granted = new Allowance(request.getLeast(), false, account.version(), false);
-      return new Step.Allowed(granted, charge.get());
+      return new NextAction.Allowed(granted, charge.get());
     }
-    Step ask = small ? ask(scope, more) : null;
-    return ask != null ? ask : new Step.BehindJournal(journal.position());
+    NextAction ask = small ? ask(scope, more) : null;
+    return ask != null ? ask : new NextAction.BehindJournal(journal.position());
   }
 }

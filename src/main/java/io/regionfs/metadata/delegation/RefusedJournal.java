@@ -5,9 +5,9 @@ import com.google.protobuf.ByteString;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
+import io.regionfs.metadata.CommandDescription;
 import io.regionfs.metadata.DelegatedDirectories.Service;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.Delegated;
@@ -219,7 +219,7 @@ final class RefusedJournal {
           made.put(new Place(create.getParent(), create.getName()), file.setCreate(create));
         }
         if (create.hasLayout()) { // the file leaves the directory that asked for its copies
-          file.getCreateBuilder().setReplicas(Messages.layout(create.getLayout()).wanted());
+          file.getCreateBuilder().setReplicas(ProtoConversions.layout(create.getLayout()).wanted());
         }
       } else if (operation.hasRename()) {
         follow(operation.getRename(), made);
@@ -272,7 +272,7 @@ final class RefusedJournal {
               + " to "
               + name(rename.getNewParent(), rename.getNewName());
       case SET_ATTRIBUTES, SET_XATTR, REMOVE_XATTR ->
-          "change attributes of inode " + Description.of(operation).subject();
+          "change attributes of inode " + CommandDescription.of(operation).subject();
       default -> null;
     };
   }

@@ -6,7 +6,7 @@ import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.ReplicaSet;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.metadata.JournalBackups.Session;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.Delegated;
@@ -124,12 +124,12 @@ final class ReplicatedJournal {
   }
 
   /** The next step towards a session with so many hosts; null if there can be none now. */
-  @Nullable Step stepToOpen(int hosts) {
+  @Nullable NextAction stepToOpen(int hosts) {
     if (opening || awaitsBatch()) {
-      return Step.WAIT;
+      return NextAction.WAIT;
     }
     opening = isAvailable();
-    return opening ? new Step.OpenBackups(hosts) : null;
+    return opening ? new NextAction.OpenBackups(hosts) : null;
   }
 
   /**
@@ -226,7 +226,7 @@ final class ReplicatedJournal {
     }
     List<NodeId> hosts = session.hosts().subList(0, Math.min(count, session.hosts().size()));
     ReplicaSet part = new ReplicaSet(new NodeId(self), hosts, List.of(), count + 1);
-    LayoutRecord layout = Messages.layout(new Layout(0, 0, List.of(part)));
+    LayoutRecord layout = ProtoConversions.layout(new Layout(0, 0, List.of(part)));
     return operation.toBuilder().setCreate(create.toBuilder().setLayout(layout)).build();
   }
 
@@ -245,7 +245,7 @@ final class ReplicatedJournal {
    * @param optional whether the command may be lost with this host
    * @return null if nothing has to be transferred now
    */
-  Step.@Nullable Transfer add(
+  NextAction.@Nullable Transfer add(
       int node,
       long journal,
       long number,
@@ -259,6 +259,6 @@ final class ReplicatedJournal {
         Delegated.newBuilder().setNode(node).setJournal(journal).setFirst(number);
     lastProtected = optional || !confirmed ? lastProtected : number;
     boolean due = session.add(one.addCommands(command).build(), made);
-    return optional && !due ? null : new Step.Transfer(session, made, optional);
+    return optional && !due ? null : new NextAction.Transfer(session, made, optional);
   }
 }

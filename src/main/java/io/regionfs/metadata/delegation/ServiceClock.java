@@ -1,7 +1,7 @@
 package io.regionfs.metadata.delegation;
 
 import io.regionfs.base.model.ChangeTimes;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import java.time.InstantSource;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
@@ -32,7 +32,7 @@ final class ServiceClock {
   }
 
   private long wallNanos() {
-    return Messages.nanos(Messages.time(wall.instant()));
+    return ProtoConversions.nanos(ProtoConversions.time(wall.instant()));
   }
 
   /**

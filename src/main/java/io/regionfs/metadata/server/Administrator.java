@@ -2,12 +2,12 @@ package io.regionfs.metadata.server;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.metadata.MetadataProtocol;
-import io.regionfs.metadata.server.log.ReplicaGroup;
+import io.regionfs.metadata.server.log.MetaReplicaGroup;
 import io.regionfs.metadata.server.log.ReplicatedLog;
 import io.regionfs.metadata.server.log.ReplicatedLog.Leadership;
 import io.regionfs.metadata.server.log.ReplicatedLog.NotLeading;
 import io.regionfs.metadata.server.term.Proposals;
-import io.regionfs.metadata.state.Replica;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.metadata.state.commands.FixedReplies;
 import io.regionfs.net.rpc.RpcHandler;
 import io.regionfs.net.rpc.RpcResponder;
@@ -29,12 +29,12 @@ import org.slf4j.LoggerFactory;
 public final class Administrator implements RpcHandler {
   private static final Logger LOG = LoggerFactory.getLogger(Administrator.class);
 
-  private final Replica replica;
+  private final MetaReplicaState replicaState;
   private final ReplicatedLog log;
-  private final ReplicaGroup group;
+  private final MetaReplicaGroup group;
 
-  public Administrator(Replica replica, ReplicatedLog log, ReplicaGroup group) {
-    this.replica = replica;
+  public Administrator(MetaReplicaState replicaState, ReplicatedLog log, MetaReplicaGroup group) {
+    this.replicaState = replicaState;
     this.log = log;
     this.group = group;
   }
@@ -92,7 +92,7 @@ public final class Administrator implements RpcHandler {
     return heard.thenApply(passed ->
         reply(
             group.status().toBuilder()
-                .setKnownDisk(replica.read(namespace -> namespace.knownDisk(hello.getId())))
+                .setKnownDisk(replicaState.read(namespace -> namespace.knownDisk(hello.getId())))
                 .build()));
   }
 
@@ -108,7 +108,7 @@ public final class Administrator implements RpcHandler {
   }
 
   private CompletableFuture<Reply> add(ReplicaAddress added) {
-    if (replica.read(namespace -> namespace.knownDisk(added.getId())) != 0) {
+    if (replicaState.read(namespace -> namespace.knownDisk(added.getId())) != 0) {
       return CompletableFuture.completedFuture(
           FixedReplies.refusal(
               Errno.EINVAL,
@@ -124,7 +124,7 @@ public final class Administrator implements RpcHandler {
       throw new NotLeading("does not lead: " + log.leadership());
     }
     int id = asked.getReplica().getId();
-    long known = replica.read(namespace -> namespace.knownDisk(id));
+    long known = replicaState.read(namespace -> namespace.knownDisk(id));
     if (known == 0 || known != asked.getDisk()) {
       return CompletableFuture.completedFuture(
           FixedReplies.refusal(

@@ -1,23 +1,23 @@
 package io.regionfs.metadata.server;
 
-import io.regionfs.metadata.state.LmdbLockFiles;
-import static io.regionfs.metadata.server.term.Term.NOW;
+import static io.regionfs.metadata.server.term.TermEventLoop.NOW;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import io.regionfs.base.model.Errno;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.ChangedName;
-import io.regionfs.metadata.Description.Trait;
-import io.regionfs.metadata.Messages;
-import io.regionfs.metadata.Revision;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.ChangedName;
+import io.regionfs.metadata.CommandDescription.Trait;
+import io.regionfs.metadata.CommandRevision;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.server.delegations.AcquisitionPolicy;
 import io.regionfs.metadata.server.leases.UnloggedOpens;
 import io.regionfs.metadata.server.members.ReplacedProcesses;
 import io.regionfs.metadata.server.term.Proposals;
+import io.regionfs.metadata.state.LmdbLockFiles;
 import io.regionfs.metadata.state.Namespace;
 import io.regionfs.metadata.state.QuotaEntrants;
 import io.regionfs.metadata.state.commands.FixedReplies;
-import io.regionfs.metadata.state.records.Changes;
+import io.regionfs.metadata.state.records.ChangedInodes;
 import io.regionfs.proto.AcquireInodes;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Operation;
@@ -90,7 +90,7 @@ final class CommandPipeline {
     final Request request;
     final CommandId id;
     final CompletableFuture<Reply> answer = new CompletableFuture<>();
-    Description command;
+    CommandDescription command;
     @Nullable Step next = Step.PREPARE;
     Reply reply = FixedReplies.DONE;
 
@@ -105,7 +105,7 @@ final class CommandPipeline {
     /** Completes when its change may be seen. Null unless this term has applied the command. */
     @Nullable CompletableFuture<Void> visible;
 
-    Call(Request request, Description command) {
+    Call(Request request, CommandDescription command) {
       this.request = request;
       this.id = new CommandId(request.getClientId(), request.getSequence());
       this.command = command;
@@ -178,7 +178,7 @@ final class CommandPipeline {
   }
 
   /** A copy of a command in progress shares its reply. Fails as {@link Proposals} does. */
-  CompletableFuture<Reply> run(Request request, Description command) {
+  CompletableFuture<Reply> run(Request request, CommandDescription command) {
     if (request.getForgottenCount() > 0 && leader.clients.isLatest(request)) {
       leader.caches.onDropped(request, command);
     }
@@ -199,11 +199,12 @@ final class CommandPipeline {
   }
 
   /** Called for each command that the log applies, also for those of the leader itself. */
-  void onApplied(Command applied, Reply reply, Changes changes) {
+  void onApplied(Command applied, Reply reply, ChangedInodes changedInodes) {
     Call call = inProgress.get(new CommandId(applied.getClientId(), applied.getSequence()));
     Request sender = call == null ? Request.getDefaultInstance() : call.request;
     var visible =
-        leader.caches.changed(sender, Description.of(applied.getOperation()), reply, changes);
+        leader.caches.changed(
+            sender, CommandDescription.of(applied.getOperation()), reply, changedInodes);
     if (call != null) {
       call.visible = visible;
     }
@@ -246,7 +247,7 @@ final class CommandPipeline {
       return completedFuture(AcquisitionPolicy.briefRefusal());
     }
     AcquireInodes.Builder chosen = asked.toBuilder().clearInodes().addAllInodes(inodes);
-    call.command = Description.of(Operation.newBuilder().setAcquireInodes(chosen).build());
+    call.command = CommandDescription.of(Operation.newBuilder().setAcquireInodes(chosen).build());
     return NOW;
   }
 
@@ -274,13 +275,13 @@ final class CommandPipeline {
     Operation operation = call.command.operation();
     // A repeated step drops the figures of the last time.
     boolean needless = entrants.isEmpty() && operation.getMeasuredCount() == 0;
-    if (needless || call.request.getRevision() < Revision.MEASURES_MOVED_FILES) {
+    if (needless || call.request.getRevision() < CommandRevision.MEASURES_MOVED_FILES) {
       return NOW;
     }
     return leader
         .allowances
         .measure(operation, entrants)
-        .thenAccept(measured -> call.command = Description.of(measured));
+        .thenAccept(measured -> call.command = CommandDescription.of(measured));
   }
 
   private CompletableFuture<?> takeTurnForName(Call call) {
@@ -348,7 +349,8 @@ final class CommandPipeline {
     Operation operation = call.command.operation();
     leader.delegations.onDecided(call.request, call.reply);
     if (operation.hasDelegated()) {
-      call.reply = call.reply.toBuilder().setClock(Messages.time(leader.term.timeOfDay())).build();
+      call.reply =
+          call.reply.toBuilder().setClock(ProtoConversions.time(leader.term.timeOfDay())).build();
       return NOW;
     }
     if (call.reply.getErrno() == Errno.EDQUOT.code()) {

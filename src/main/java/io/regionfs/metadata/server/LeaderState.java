@@ -2,7 +2,7 @@ package io.regionfs.metadata.server;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.HeapLimit;
-import io.regionfs.metadata.Description;
+import io.regionfs.metadata.CommandDescription;
 import io.regionfs.metadata.ReadReports;
 import io.regionfs.metadata.server.delegations.AbsentHolders;
 import io.regionfs.metadata.server.delegations.AcquisitionPolicy;
@@ -14,7 +14,7 @@ import io.regionfs.metadata.server.eviction.Evictions;
 import io.regionfs.metadata.server.leases.CacheLeases;
 import io.regionfs.metadata.server.leases.ReportedReads;
 import io.regionfs.metadata.server.locks.LeaderLocks;
-import io.regionfs.metadata.server.log.ReplicaGroup;
+import io.regionfs.metadata.server.log.MetaReplicaGroup;
 import io.regionfs.metadata.server.log.ReplicatedLog;
 import io.regionfs.metadata.server.members.ClientLeases;
 import io.regionfs.metadata.server.members.Leases;
@@ -26,10 +26,10 @@ import io.regionfs.metadata.server.term.NodeCalls;
 import io.regionfs.metadata.server.term.NodeClients;
 import io.regionfs.metadata.server.term.Proposals;
 import io.regionfs.metadata.server.term.ServiceMetrics;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.metadata.server.term.VoterReleases;
 import io.regionfs.metadata.state.commands.FixedReplies;
-import io.regionfs.metadata.state.records.Changes;
+import io.regionfs.metadata.state.records.ChangedInodes;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.Operation;
@@ -43,15 +43,15 @@ import org.jspecify.annotations.Nullable;
 /**
  * The state that a replica keeps only while it leads, for one term. It is built from the replicated
  * state, with a fresh lease for every node and client. The next term starts with a new object. Only
- * events of its {@link Term} touch it.
+ * events of its {@link TermEventLoop} touch it.
  */
 final class LeaderState {
   /** How often a command of the service that has failed is repeated, per duration of a lease. */
   private static final int ATTEMPTS_PER_LEASE = 10;
 
-  private static final Changes NO_CHANGES = new Changes();
+  private static final ChangedInodes NO_CHANGES = new ChangedInodes();
 
-  final Term term;
+  final TermEventLoop term;
   final Admission admission;
   final Proposals proposals;
   final NodeMembership members;
@@ -75,9 +75,9 @@ final class LeaderState {
    */
   LeaderState(
       MetadataOptions options,
-      Term term,
+      TermEventLoop term,
       ReplicatedLog log,
-      @Nullable ReplicaGroup group,
+      @Nullable MetaReplicaGroup group,
       @Nullable NodeClients connections,
       HeapLimit heap,
       ServiceMetrics metrics) {
@@ -150,7 +150,7 @@ final class LeaderState {
   }
 
   /** Carries out a client's command. */
-  CompletableFuture<Reply> command(Request request, Description command) {
+  CompletableFuture<Reply> command(Request request, CommandDescription command) {
     Operation operation = command.operation();
     return switch (operation.getOperationCase()) {
       case REQUEST_ALLOWANCE -> proposals.barrier().thenCompose(passed -> allowance(request));
@@ -167,7 +167,7 @@ final class LeaderState {
     CompletableFuture<Reply> done =
         left == null
             ? proposals.barrier().thenApply(passed -> Reply.getDefaultInstance())
-            : pipeline.run(request, Description.of(left));
+            : pipeline.run(request, CommandDescription.of(left));
     return done.thenApply(reply -> ReportedReads.withTimes(term.names(), report, reply));
   }
 
@@ -213,7 +213,7 @@ final class LeaderState {
   }
 
   /** Called when a command was applied, in the same event. Nothing may be proposed here. */
-  void applied(Command command, Reply reply, Changes changes) {
+  void applied(Command command, Reply reply, ChangedInodes changedInodes) {
     caches.opens().applied(command, reply);
     if (CommandPipeline.waitsForReturn(reply)) {
       return; // nothing was applied
@@ -225,11 +225,11 @@ final class LeaderState {
       lookForUnsettled(); // files in delegated directories could not be settled before
     }
     // Nobody else can have cached or be waiting for what a holder has changed.
-    Changes seen = command.getOperation().hasDelegated() ? NO_CHANGES : changes;
+    ChangedInodes seen = command.getOperation().hasDelegated() ? NO_CHANGES : changedInodes;
     pipeline.onApplied(command, reply, seen);
     exports.applied(command.getOperation());
     absent.applied(command.getOperation());
-    evictions.applied(command, reply, changes);
+    evictions.applied(command, reply, changedInodes);
     locks.applied(command.getOperation(), reply);
     if (command.getOperation().hasDelegated()) {
       recallDirectoriesIfShort();

@@ -4,15 +4,15 @@ import io.micrometer.core.instrument.MeterRegistry;
 import io.regionfs.base.model.HeapLimit;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.base.threads.EventLoop;
-import io.regionfs.metadata.server.log.ReplicaGroup;
+import io.regionfs.metadata.server.log.MetaReplicaGroup;
 import io.regionfs.metadata.server.log.ReplicatedLog;
 import io.regionfs.metadata.server.log.ReplicatedLog.Leadership;
 import io.regionfs.metadata.server.log.ReplicatedLog.NotLeading;
 import io.regionfs.metadata.server.term.NodeClients;
 import io.regionfs.metadata.server.term.ServiceMetrics;
-import io.regionfs.metadata.server.term.Term;
-import io.regionfs.metadata.state.Replica;
-import io.regionfs.metadata.state.records.Changes;
+import io.regionfs.metadata.server.term.TermEventLoop;
+import io.regionfs.metadata.state.MetaReplicaState;
+import io.regionfs.metadata.state.records.ChangedInodes;
 import io.regionfs.net.rpc.RpcHandler;
 import io.regionfs.net.rpc.RpcResponder;
 import io.regionfs.net.rpc.RpcTransport;
@@ -33,7 +33,7 @@ import org.slf4j.LoggerFactory;
  * through the log. A replica that does not lead answers EAGAIN and names the leader if it knows it.
  *
  * <p>The service is one {@link EventLoop}. Its events are calls, commands that the log applies,
- * changes of the leadership, and what a {@link Term} has waited for.
+ * changes of the leadership, and what a {@link TermEventLoop} has waited for.
  *
  * <pre>
  * following → leading    the log says so: a new {@link LeaderState}
@@ -50,9 +50,9 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
   private final MetadataOptions options;
   private final Environment environment;
   private final EventLoop loop;
-  private final Replica replica;
+  private final MetaReplicaState replicaState;
   private final ReplicatedLog log;
-  private final @Nullable ReplicaGroup group;
+  private final @Nullable MetaReplicaGroup group;
   private final HeapLimit heap;
   private final @Nullable NodeClients nodes;
   private final ServiceMetrics metrics;
@@ -98,27 +98,28 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
   public MetadataService(
       Environment environment,
       MetadataOptions options,
-      Replica replica,
+      MetaReplicaState replicaState,
       ReplicatedLog log,
-      @Nullable ReplicaGroup group,
+      @Nullable MetaReplicaGroup group,
       @Nullable RpcTransport transport,
       MeterRegistry registry) {
-    this(environment, options, replica, log, group, transport, registry, HeapLimit.ofProcess());
+    this(
+        environment, options, replicaState, log, group, transport, registry, HeapLimit.ofProcess());
   }
 
   MetadataService(
       Environment environment,
       MetadataOptions options,
-      Replica replica,
+      MetaReplicaState replicaState,
       ReplicatedLog log,
-      @Nullable ReplicaGroup group,
+      @Nullable MetaReplicaGroup group,
       @Nullable RpcTransport transport,
       MeterRegistry registry,
       HeapLimit heap) {
     this.environment = environment;
     this.loop = new EventLoop(environment);
     this.options = options;
-    this.replica = replica;
+    this.replicaState = replicaState;
     this.log = log;
     this.group = group;
     this.heap = heap;
@@ -129,14 +130,14 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
     environment.checkAfterEachEvent(this::checkInvariants);
     // One event, so that changes which the log reports meanwhile follow its present state.
     loop.run(() -> {
-      replica.listen(loop, this::onApplied);
+      replicaState.listen(loop, this::onApplied);
       log.listen(now -> loop.execute(() -> onLeadership(now)));
       onLeadership(log.leadership());
     });
   }
 
-  private void observe(@Nullable ReplicaGroup group, MeterRegistry registry) {
-    ServiceMetrics.observe(registry, replica);
+  private void observe(@Nullable MetaReplicaGroup group, MeterRegistry registry) {
+    ServiceMetrics.observe(registry, replicaState);
     if (group != null) {
       ServiceMetrics.observe(registry, group);
     }
@@ -163,9 +164,9 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
     return loop.call(() -> leading == null ? 0 : figure.applyAsInt(leading));
   }
 
-  private void onApplied(Command command, Reply reply, Changes changes) {
+  private void onApplied(Command command, Reply reply, ChangedInodes changedInodes) {
     if (leading != null) {
-      leading.applied(command, reply, changes);
+      leading.applied(command, reply, changedInodes);
     }
   }
 
@@ -176,7 +177,8 @@ public final class MetadataService implements RpcHandler, AutoCloseable {
     }
     endTerm();
     if (now.leads() && !closed) {
-      Term term = new Term(now.term(), replica.read(names -> names), loop, environment);
+      TermEventLoop term =
+          new TermEventLoop(now.term(), replicaState.read(names -> names), loop, environment);
       leading = new LeaderState(options, term, log, group, nodes, heap, metrics);
       LOG.info("Leads in term {}", now.term());
       leading.upgrade.start();

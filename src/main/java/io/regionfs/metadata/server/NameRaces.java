@@ -1,8 +1,8 @@
 package io.regionfs.metadata.server;
 
 import io.regionfs.base.model.Errno;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.ChangedName;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.ChangedName;
 import io.regionfs.metadata.state.Namespace;
 import io.regionfs.metadata.state.commands.FixedReplies;
 import io.regionfs.proto.LookupQuery;
@@ -52,7 +52,7 @@ final class NameRaces {
   }
 
   /** Null unless the command has certainly lost the name. */
-  @Nullable Reply refusal(Description command, ChangedName name) {
+  @Nullable Reply refusal(CommandDescription command, ChangedName name) {
     boolean exists = names.numberOf(name) != 0;
     if (exists != command.makesInode()
         || command.operation().hasForwarded()

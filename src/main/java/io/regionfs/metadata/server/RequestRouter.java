@@ -2,8 +2,8 @@ package io.regionfs.metadata.server;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.threads.Environment;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.Trait;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.Trait;
 import io.regionfs.metadata.MetadataProtocol;
 import io.regionfs.metadata.server.log.LogFailureException;
 import io.regionfs.metadata.server.log.LogFullException;
@@ -148,7 +148,7 @@ final class RequestRouter {
   }
 
   private CompletableFuture<Reply> operation(LeaderState now, Request request) {
-    Description command = Description.of(request.getOperation());
+    CommandDescription command = CommandDescription.of(request.getOperation());
     if (command.operation().getOperationCase() == OperationCase.OPERATION_NOT_SET
         || command.is(Trait.RETIRED)) {
       return refuse(Errno.EINVAL, "unknown operation");

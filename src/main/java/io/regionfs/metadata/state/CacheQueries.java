@@ -1,7 +1,7 @@
 package io.regionfs.metadata.state;
 
 import com.google.protobuf.ByteString;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.state.records.CachedInodes;
 import io.regionfs.metadata.state.records.Directory;
 import io.regionfs.metadata.state.records.Inode;
@@ -43,7 +43,7 @@ final class CacheQueries {
   static Reply newerFiles(Inodes inodes, NewerFilesQuery query) {
     Directory top = inodes.directory(query.getDirectory());
     Map<Long, CacheRecord> caches = writableCachesAt(inodes, top);
-    long since = Messages.nanos(query.getSince());
+    long since = ProtoConversions.nanos(query.getSince());
     NewerFiles.Builder counted = NewerFiles.newBuilder();
     Inode inode = caches.isEmpty() ? null : inodes.table().after(query.getAfter());
     for (int i = 0; inode != null && i < INODES_AT_ONCE; i++) {

@@ -4,12 +4,12 @@ import io.regionfs.base.model.Credentials;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.InodePermissions;
 import io.regionfs.base.model.Name;
 import io.regionfs.base.model.PermissionRules;
-import io.regionfs.base.model.ProtectedInode;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.ChangedName;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.ChangedName;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.state.commands.FixedReplies;
 import io.regionfs.metadata.state.records.Entry;
 import io.regionfs.metadata.state.records.Inode;
@@ -31,12 +31,12 @@ final class CallerCheck implements PermissionRules.Inodes {
   }
 
   /** Null if the caller may do it, or if it is impossible for another reason. */
-  static @Nullable Reply refusal(Inodes inodes, Caller caller, Description command) {
-    Description.Permission permission = command.permission();
+  static @Nullable Reply refusal(Inodes inodes, Caller caller, CommandDescription command) {
+    CommandDescription.Permission permission = command.permission();
     if (permission == null || caller.getUid() == 0) {
       return null; // the kernel knows which capabilities root has
     }
-    Credentials who = Messages.credentials(caller);
+    Credentials who = ProtoConversions.credentials(caller);
     try {
       permission.check(new PermissionRules(new CallerCheck(inodes), who), command.operation());
       return null;
@@ -50,7 +50,7 @@ final class CallerCheck implements PermissionRules.Inodes {
   }
 
   @Override
-  public ProtectedInode get(InodeId id) {
+  public InodePermissions get(InodeId id) {
     Inode inode = inodes.find(id.value());
     if (inode == null) {
       throw new FsException(Errno.ENOENT, "no inode " + id);
@@ -59,8 +59,8 @@ final class CallerCheck implements PermissionRules.Inodes {
   }
 
   @Override
-  public @Nullable ProtectedInode named(InodeId directory, Name name) {
-    Entry entry = inodes.entry(new ChangedName(directory.value(), Messages.bytes(name)));
+  public @Nullable InodePermissions named(InodeId directory, Name name) {
+    Entry entry = inodes.entry(new ChangedName(directory.value(), ProtoConversions.bytes(name)));
     return entry == null ? null : get(new InodeId(entry.inode));
   }
 }

@@ -3,10 +3,10 @@ package io.regionfs.metadata.state;
 import com.google.protobuf.ByteString;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.metadata.ClusterVersion;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.ChangedName;
-import io.regionfs.metadata.Description.Trait;
-import io.regionfs.metadata.Revision;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.ChangedName;
+import io.regionfs.metadata.CommandDescription.Trait;
+import io.regionfs.metadata.CommandRevision;
 import io.regionfs.metadata.state.commands.Footprint;
 import io.regionfs.metadata.state.records.Directory;
 import io.regionfs.metadata.state.records.Entry;
@@ -183,13 +183,13 @@ public final class DelegatedNamespace {
   }
 
   /** The command's {@link Footprint}, as far as it can be seen from here. */
-  public List<Long> footprint(Description command) {
+  public List<Long> footprint(CommandDescription command) {
     List<Long> named = Footprint.of(inodes, command);
     List<Long> between = Footprint.between(inodes, command);
     return between.isEmpty() ? named : Stream.concat(named.stream(), between.stream()).toList();
   }
 
-  public boolean movesDirectory(Description command) {
+  public boolean movesDirectory(CommandDescription command) {
     return !Footprint.movedDirectories(inodes, command).isEmpty();
   }
 
@@ -203,7 +203,7 @@ public final class DelegatedNamespace {
   }
 
   /** Whether the outcome of the command depends only on its footprint. */
-  public boolean isLocal(Description command) {
+  public boolean isLocal(CommandDescription command) {
     ByteString xattr = command.operation().getSetXattr().getName();
     return command.is(Trait.DELEGABLE)
         && staysUnderItsRules(command)
@@ -213,7 +213,7 @@ public final class DelegatedNamespace {
   }
 
   /** Only the service knows whether another quota has room for what gets a name under it. */
-  private boolean staysUnderItsRules(Description command) {
+  private boolean staysUnderItsRules(CommandDescription command) {
     if (command.target() == null || !holds(command.target().directory())) {
       return true;
     }
@@ -232,7 +232,7 @@ public final class DelegatedNamespace {
   }
 
   /** Whether the command makes or opens for writing what may be evicted. */
-  public boolean isEvictable(Description command) {
+  public boolean isEvictable(CommandDescription command) {
     return !evicting.isEmpty()
         && (command.makesInode()
             ? evicting.contains(command.directories().get(0))
@@ -285,7 +285,7 @@ public final class DelegatedNamespace {
   }
 
   /** The files that a command may remove; see {@link EndangeredFiles}. */
-  public List<Long> endangeredBy(Description command) {
+  public List<Long> endangeredBy(CommandDescription command) {
     return EndangeredFiles.of(namespace, command);
   }
 
@@ -297,10 +297,10 @@ public final class DelegatedNamespace {
 
   /** Applies a command. The caller has given it a time and, for a new inode, a number. */
   public Reply apply(Command command) {
-    Description described = Description.of(command.getOperation());
+    CommandDescription described = CommandDescription.of(command.getOperation());
     Runnable count = privateInodes.beforeChange(described.names());
     namespace.mutations().begin();
-    Reply reply = namespace.applyDelegated(command, Revision.LATEST);
+    Reply reply = namespace.applyDelegated(command, CommandRevision.LATEST);
     namespace.mutations().end();
     inodes.forgetDead();
     backups.added(command.getNewInode());

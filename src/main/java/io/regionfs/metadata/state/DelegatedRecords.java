@@ -1,8 +1,8 @@
 package io.regionfs.metadata.state;
 
 import io.regionfs.base.model.Errno;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.ChangedName;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.ChangedName;
 import io.regionfs.metadata.state.records.Directory;
 import io.regionfs.metadata.state.records.Entry;
 import io.regionfs.metadata.state.records.EvictionRule;
@@ -95,7 +95,7 @@ final class DelegatedRecords {
   }
 
   /** What a forwarded command has just made of its sender's directories. */
-  static DelegatedPart changedBy(Inodes inodes, Description command) {
+  static DelegatedPart changedBy(Inodes inodes, CommandDescription command) {
     DelegatedPart.Builder changed = DelegatedPart.newBuilder();
     for (ChangedName name : command.names()) {
       if (inodes.delegations().permits(command.operation().getForwarded(), name.directory())) {

@@ -1,8 +1,8 @@
 package io.regionfs.metadata.state;
 
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.ChangedName;
-import io.regionfs.metadata.Description.Trait;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.ChangedName;
+import io.regionfs.metadata.CommandDescription.Trait;
 import io.regionfs.metadata.state.records.Inode;
 import io.regionfs.metadata.state.records.Inodes;
 import io.regionfs.metadata.state.records.Nodes;
@@ -21,7 +21,7 @@ public final class EndangeredFiles {
   private EndangeredFiles() {}
 
   /** The files that the command would endanger if it were applied now. */
-  public static List<Long> of(Namespace namespace, Description command) {
+  public static List<Long> of(Namespace namespace, CommandDescription command) {
     if (!command.is(Trait.ENDANGERS) || command.operation().hasEvict()) {
       return command.endangered(); // victims count whatever their type
     }

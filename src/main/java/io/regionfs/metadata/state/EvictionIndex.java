@@ -1,14 +1,14 @@
 package io.regionfs.metadata.state;
 
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.ChangedName;
-import io.regionfs.metadata.Messages;
-import io.regionfs.metadata.Revision;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.ChangedName;
+import io.regionfs.metadata.CommandRevision;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.state.commands.DirectoryPaths;
 import io.regionfs.metadata.state.commands.EvictCommand;
 import io.regionfs.metadata.state.commands.Footprint;
 import io.regionfs.metadata.state.commands.Leftovers;
-import io.regionfs.metadata.state.records.Changes;
+import io.regionfs.metadata.state.records.ChangedInodes;
 import io.regionfs.metadata.state.records.Directory;
 import io.regionfs.metadata.state.records.Entry;
 import io.regionfs.metadata.state.records.EvictionRule;
@@ -129,7 +129,7 @@ public final class EvictionIndex {
 
   /** A node has sent a command of this revision, so all replicas know it. */
   public void onRevision(int revision) {
-    if (revision >= Revision.EVICTS_LEFTOVERS) {
+    if (revision >= CommandRevision.EVICTS_LEFTOVERS) {
       evictsLeftovers = true;
     }
   }
@@ -147,7 +147,7 @@ public final class EvictionIndex {
    *
    * @return whether it may have changed the rules of directories, so that a sweep is due
    */
-  public boolean applied(Namespace names, Command command, Changes changes) {
+  public boolean applied(Namespace names, Command command, ChangedInodes changedInodes) {
     Inodes inodes = names.inodes();
     Operation operation = command.getOperation();
     if (operation.hasEvict()) {
@@ -156,14 +156,14 @@ public final class EvictionIndex {
     boolean directories = false;
     // Names come first, so that a renamed file keeps its place in the order.
     for (Command one : operation.getDelegated().getCommandsList()) {
-      directories |= follow(inodes, one.getOperation(), Messages.nanos(one.getStamp()));
+      directories |= follow(inodes, one.getOperation(), ProtoConversions.nanos(one.getStamp()));
     }
     if (command.getClientId() != 0
         || !operation.hasOpen()) { // else the leader has heard of an older open
       directories |= follow(inodes, operation, names.lastStamp());
     }
-    for (int i = 0; i < changes.count(); i++) {
-      File file = files.get(changes.inode(i));
+    for (int i = 0; i < changedInodes.count(); i++) {
+      File file = files.get(changedInodes.inode(i));
       Inode inode =
           file == null
               ? null
@@ -174,14 +174,14 @@ public final class EvictionIndex {
       }
       directories |=
           (operation.hasSetXattr() || operation.hasRemoveXattr())
-              && inodes.find(changes.inode(i)) instanceof Directory;
+              && inodes.find(changedInodes.inode(i)) instanceof Directory;
     }
     return directories;
   }
 
   /** Returns whether a directory has moved. */
   private boolean follow(Inodes inodes, Operation operation, long now) {
-    Description command = Description.of(operation);
+    CommandDescription command = CommandDescription.of(operation);
     File file = files.get(command.subject());
     if (command.target() != null) {
       named(inodes, command.target(), now);

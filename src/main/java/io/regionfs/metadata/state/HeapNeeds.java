@@ -1,7 +1,7 @@
 package io.regionfs.metadata.state;
 
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.Trait;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.Trait;
 import io.regionfs.proto.Operation;
 
 /** Which commands make a namespace larger, and so are refused while the heap is full. */
@@ -12,7 +12,7 @@ public final class HeapNeeds {
   private HeapNeeds() {}
 
   /** About how many bytes of heap the command adds; 0 if the state cannot go on growing by it. */
-  public static long of(Description command) {
+  public static long of(CommandDescription command) {
     Operation operation = command.operation();
     return switch (operation.getOperationCase()) {
       case CHANGE_CACHE ->
@@ -22,7 +22,7 @@ public final class HeapNeeds {
               .sum();
       case DELEGATED ->
           operation.getDelegated().getCommandsList().stream()
-              .mapToLong(one -> of(Description.of(one.getOperation())))
+              .mapToLong(one -> of(CommandDescription.of(one.getOperation())))
               .sum();
       default -> command.is(Trait.GROWS) ? OBJECT_BYTES + operation.getSerializedSize() : 0;
     };

@@ -1,7 +1,7 @@
 package io.regionfs.metadata.state;
 
 import io.regionfs.base.model.InodeId;
-import io.regionfs.metadata.Description;
+import io.regionfs.metadata.CommandDescription;
 import io.regionfs.metadata.state.commands.Footprint;
 import io.regionfs.metadata.state.records.Delegations;
 import io.regionfs.metadata.state.records.Directory;
@@ -44,7 +44,7 @@ public final class HeldInodes {
   }
 
   /** Those that a command has just put under other quotas or rules of eviction. */
-  public List<Long> underOtherRulesAfter(Description command) {
+  public List<Long> underOtherRulesAfter(CommandDescription command) {
     boolean setsRules =
         command.operation().hasSetQuota() || EvictionRule.isChangedBy(command.operation());
     List<Long> tops = setsRules ? command.inodes() : movedAcrossRules(command);
@@ -54,7 +54,7 @@ public final class HeldInodes {
             .toList();
   }
 
-  private List<Long> movedAcrossRules(Description command) {
+  private List<Long> movedAcrossRules(CommandDescription command) {
     List<Long> moved = Footprint.movedDirectories(inodes, command);
     boolean crosses =
         !moved.isEmpty()

@@ -7,9 +7,9 @@ import io.regionfs.base.model.Layout;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.ReplicaSet;
 import io.regionfs.metadata.ClusterVersion;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.ChangedName;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.ChangedName;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.state.commands.AllowanceCommands;
 import io.regionfs.metadata.state.commands.CacheCommands;
 import io.regionfs.metadata.state.commands.CacheWrites;
@@ -22,14 +22,15 @@ import io.regionfs.metadata.state.commands.InodeCommands;
 import io.regionfs.metadata.state.commands.JournalBackupCommands;
 import io.regionfs.metadata.state.commands.LayoutCommands;
 import io.regionfs.metadata.state.commands.NameCommands;
-import io.regionfs.metadata.state.commands.OldEntries.Ability;
+import io.regionfs.metadata.state.commands.OldLogReplay.Ability;
 import io.regionfs.metadata.state.commands.QuotaCommands;
 import io.regionfs.metadata.state.commands.Renames;
 import io.regionfs.metadata.state.commands.SalvageCommand;
 import io.regionfs.metadata.state.commands.Sessions;
 import io.regionfs.metadata.state.legacy.LegacyCommands;
 import io.regionfs.metadata.state.records.CachedInodes;
-import io.regionfs.metadata.state.records.Changes;
+import io.regionfs.metadata.state.records.ChangedInodes;
+import io.regionfs.metadata.state.records.CommandTime;
 import io.regionfs.metadata.state.records.Directory;
 import io.regionfs.metadata.state.records.Entry;
 import io.regionfs.metadata.state.records.EvictionRule;
@@ -43,7 +44,6 @@ import io.regionfs.metadata.state.records.Nodes;
 import io.regionfs.metadata.state.records.QuotaCheck;
 import io.regionfs.metadata.state.records.RefusedException;
 import io.regionfs.metadata.state.records.Seals;
-import io.regionfs.metadata.state.records.Stamp;
 import io.regionfs.proto.AcquireInodes;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.AddReplica;
@@ -74,7 +74,7 @@ import org.jspecify.annotations.Nullable;
  * The whole metadata as a deterministic state machine: names, inodes, opens, members, and the
  * replies that clients may ask for again. It reads no clock, draws no random number and never
  * waits, so every replica that applies the same commands in the same order has the same state and
- * gives the same replies. Not safe for use by several threads; see {@link Replica}.
+ * gives the same replies. Not safe for use by several threads; see {@link MetaReplicaState}.
  */
 public final class Namespace {
   private static final Reply NO_SESSION =
@@ -161,7 +161,7 @@ public final class Namespace {
         return NO_SESSION;
       }
     }
-    Description described = Description.of(command.getOperation());
+    CommandDescription described = CommandDescription.of(command.getOperation());
     List<Long> held = delegated.heldFor(described);
     if (!held.isEmpty()) {
       return FixedReplies.delegated(held);
@@ -172,8 +172,9 @@ public final class Namespace {
           List.of(LockRights.key(command.getOperation().getLock().getInode())));
     }
     commands++;
-    Stamp now =
-        new Stamp(Messages.nanos(command.getStamp()), command.getRevision()).after(lastStamp);
+    CommandTime now =
+        new CommandTime(ProtoConversions.nanos(command.getStamp()), command.getRevision())
+            .after(lastStamp);
     lastStamp = now.nanos();
     Reply reply;
     try {
@@ -206,7 +207,7 @@ public final class Namespace {
   }
 
   private Reply applyAsStamped(Command command, int revision) {
-    Stamp now = new Stamp(Messages.nanos(command.getStamp()), revision);
+    CommandTime now = new CommandTime(ProtoConversions.nanos(command.getStamp()), revision);
     lastStamp = Math.max(lastStamp, now.nanos()); // what follows is later
     try {
       return run(command, command::getNewInode, now);
@@ -218,7 +219,7 @@ public final class Namespace {
   /**
    * @param newInode gives the number for an inode that the command makes
    */
-  private Reply run(Command command, LongSupplier newInode, Stamp now) {
+  private Reply run(Command command, LongSupplier newInode, CommandTime now) {
     CacheWrites.Hiding hiding = cacheWrites.check(command.getOperation(), now);
     Reply reply = carryOut(command, newInode, now);
     if (hiding != null && reply.getErrno() == 0) {
@@ -227,7 +228,7 @@ public final class Namespace {
     return reply;
   }
 
-  private Reply carryOut(Command command, LongSupplier newInode, Stamp now) {
+  private Reply carryOut(Command command, LongSupplier newInode, CommandTime now) {
     Operation operation = command.getOperation();
     quotas.measured(operation.getMeasuredList());
     return switch (operation.getOperationCase()) {
@@ -303,7 +304,7 @@ public final class Namespace {
   }
 
   /** Adds a node. Opens from before its restart end here, unless it has taken over its mount. */
-  private Reply addNode(AddNode node, Stamp now) {
+  private Reply addNode(AddNode node, CommandTime now) {
     cluster.checkRelease(node);
     if (Nodes.isOld(node)) {
       legacy().checkJoin(node);
@@ -354,7 +355,7 @@ public final class Namespace {
         .build();
   }
 
-  private Reply expireNode(ExpireNode expiry, Stamp now) {
+  private Reply expireNode(ExpireNode expiry, CommandTime now) {
     int node = expiry.getNode();
     nodes.expire(node, expiry.getLeft(), now.nanos());
     inodes.delegations().ended(node, inodes);
@@ -400,7 +401,7 @@ public final class Namespace {
   }
 
   /** Founds the cluster. Only the first call has an effect; every call returns the cluster's id. */
-  private Reply found(Found found, Stamp now) {
+  private Reply found(Found found, CommandTime now) {
     if (!cluster.isFounded()) {
       cluster.found(found.getClusterId());
       Inode root = inodes.get(InodeId.ROOT.value());
@@ -424,7 +425,7 @@ public final class Namespace {
    * The reply to a command that the caller may not give, or whose directories have to be returned
    * before that is known. Null: the command can be applied. Changes nothing.
    */
-  public @Nullable Reply refusal(Caller caller, Description command) {
+  public @Nullable Reply refusal(Caller caller, CommandDescription command) {
     List<Long> held = delegated.heldFor(command);
     return held.isEmpty()
         ? CallerCheck.refusal(inodes, caller, command)
@@ -629,7 +630,7 @@ public final class Namespace {
   }
 
   /** What the last command changed; valid until the next one. */
-  public Changes changes() {
+  public ChangedInodes changes() {
     return mutations.changes();
   }
 

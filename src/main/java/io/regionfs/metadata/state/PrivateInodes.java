@@ -1,8 +1,8 @@
 package io.regionfs.metadata.state;
 
 import io.regionfs.base.model.InodeId;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.ChangedName;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.ChangedName;
 import io.regionfs.metadata.state.commands.JournalBackupCommands;
 import io.regionfs.metadata.state.records.Directory;
 import io.regionfs.metadata.state.records.Entry;
@@ -94,7 +94,7 @@ public final class PrivateInodes {
   }
 
   /** The trees that a command changes; null if it reaches beyond private trees. */
-  public @Nullable List<Long> treesOf(Description command, List<Long> footprint) {
+  public @Nullable List<Long> treesOf(CommandDescription command, List<Long> footprint) {
     if (makesShared(command.operation().getCreate())) {
       return null;
     }
@@ -116,7 +116,7 @@ public final class PrivateInodes {
   }
 
   /** Others cannot reach it, or it is a file in one of the command's directories. */
-  private static boolean needsNoTree(Inode inode, Description command) {
+  private static boolean needsNoTree(Inode inode, CommandDescription command) {
     return inode.links == 0 || (!inode.isDirectory() && command.source() != null);
   }
 
@@ -125,7 +125,7 @@ public final class PrivateInodes {
   }
 
   /** Whether the command may give a name to something that is not private. */
-  public boolean addsShared(Description command) {
+  public boolean addsShared(CommandDescription command) {
     if (command.makesInode()) {
       return makesShared(command.operation().getCreate());
     }

@@ -1,6 +1,6 @@
 package io.regionfs.metadata.state;
 
-import io.regionfs.metadata.Description;
+import io.regionfs.metadata.CommandDescription;
 import io.regionfs.metadata.state.commands.Footprint;
 import io.regionfs.metadata.state.commands.QuotaCommands;
 import io.regionfs.metadata.state.records.Inode;
@@ -24,7 +24,7 @@ record QuotaDemand(List<Quota> quotas, Use use, long inode) {
   private static final QuotaDemand NONE = new QuotaDemand(List.of(), Use.NONE, 0);
 
   static QuotaDemand of(Inodes inodes, Operation operation) {
-    Description command = Description.of(operation);
+    CommandDescription command = CommandDescription.of(operation);
     Inode moved = Footprint.moved(inodes, command);
     try {
       if (moved != null && command.target() != null) {

@@ -1,8 +1,8 @@
 package io.regionfs.metadata.state;
 
 import io.regionfs.base.model.NodeId;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.ChangedName;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.ChangedName;
 import io.regionfs.metadata.state.commands.Footprint;
 import io.regionfs.metadata.state.commands.Renames;
 import io.regionfs.metadata.state.records.Directory;
@@ -24,7 +24,7 @@ public final class QuotaEntrants {
   private final Quotas quotas;
   private final List<Inode> entering = new ArrayList<>(0);
 
-  QuotaEntrants(Inodes inodes, Description command) {
+  QuotaEntrants(Inodes inodes, CommandDescription command) {
     this.inodes = inodes;
     this.quotas = inodes.quotas();
     ChangedName source = command.source();

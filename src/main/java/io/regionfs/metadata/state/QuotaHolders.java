@@ -1,6 +1,6 @@
 package io.regionfs.metadata.state;
 
-import io.regionfs.metadata.Description;
+import io.regionfs.metadata.CommandDescription;
 import io.regionfs.metadata.state.commands.Footprint;
 import io.regionfs.metadata.state.records.Directory;
 import io.regionfs.metadata.state.records.Inode;
@@ -32,7 +32,7 @@ public final class QuotaHolders {
   }
 
   /** What the operation would put under a further quota of memory. */
-  public QuotaEntrants entrants(Description command) {
+  public QuotaEntrants entrants(CommandDescription command) {
     return new QuotaEntrants(inodes, command);
   }
 
@@ -58,7 +58,7 @@ public final class QuotaHolders {
 
   /** The allowances of a node that may keep a command from finding room. */
   public List<HostAllowance> inTheWayOf(Operation operation, int node) {
-    boolean adds = operation.hasRequestAllowance() || Description.of(operation).makesInode();
+    boolean adds = operation.hasRequestAllowance() || CommandDescription.of(operation).makesInode();
     return quotas.hosts().of(node, adds ? lackingRoom(operation)::contains : quota -> true);
   }
 
@@ -70,7 +70,7 @@ public final class QuotaHolders {
   }
 
   /** Whether a command may change the limits of delegated files, or has just done so. */
-  public boolean changesLimits(Description command) {
+  public boolean changesLimits(CommandDescription command) {
     return command.operation().hasSetQuota()
         || (!Footprint.movedDirectories(inodes, command).isEmpty()
             && inodes.find(command.directories().get(0)) instanceof Directory from

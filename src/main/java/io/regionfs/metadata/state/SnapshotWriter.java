@@ -14,7 +14,7 @@ import java.util.zip.CRC32C;
  * Writes a snapshot. The small parts of the state were copied when it began. Inodes and names are
  * read in slices, and commands can run between two slices.
  */
-final class SnapshotWriter implements Replica.Snapshot {
+final class SnapshotWriter implements MetaReplicaState.Snapshot {
   private final ReadWriteLock lock;
   private final Namespace namespace;
   private final List<SnapshotRecord> small;

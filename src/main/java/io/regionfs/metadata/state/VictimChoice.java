@@ -2,7 +2,7 @@ package io.regionfs.metadata.state;
 
 import io.regionfs.base.model.Layout;
 import io.regionfs.base.model.NodeId;
-import io.regionfs.metadata.Description;
+import io.regionfs.metadata.CommandDescription;
 import io.regionfs.metadata.state.EvictionIndex.File;
 import io.regionfs.metadata.state.EvictionIndex.Tree;
 import io.regionfs.metadata.state.commands.EvictCommand;
@@ -220,7 +220,7 @@ public final class VictimChoice {
   }
 
   private Need need(Quota quota, Use least, Use most, Operation operation) {
-    List<Long> spared = new ArrayList<>(Description.of(operation).inodes());
+    List<Long> spared = new ArrayList<>(CommandDescription.of(operation).inodes());
     spared.add(QuotaDemand.of(inodes, operation).inode());
     return new Need(
         tree -> overlaps(tree, quota),

@@ -21,11 +21,11 @@ public final class ClientProof {
   private static final SecureRandom RANDOM = new SecureRandom();
 
   private final byte[] secret;
-  private final Purpose purpose;
+  private final ConnectionPurpose purpose;
   private final byte[] challenge;
   private final byte[] message;
 
-  private ClientProof(byte[] secret, Purpose purpose, byte[] challenge, byte[] message) {
+  private ClientProof(byte[] secret, ConnectionPurpose purpose, byte[] challenge, byte[] message) {
     this.secret = secret;
     this.purpose = purpose;
     this.challenge = challenge;
@@ -46,7 +46,7 @@ public final class ClientProof {
    */
   public static ClientProof answer(
       ClusterSecret secret,
-      Purpose purpose,
+      ConnectionPurpose purpose,
       byte[] challengeMessage,
       InetSocketAddress server,
       byte[] payload)
@@ -58,7 +58,7 @@ public final class ClientProof {
   /** The same, for a server on a read-only host. */
   public static ClientProof answerReadOnlyHost(
       ClusterSecret secret,
-      Purpose purpose,
+      ConnectionPurpose purpose,
       byte[] challengeMessage,
       InetSocketAddress server,
       byte[] payload)
@@ -70,7 +70,7 @@ public final class ClientProof {
 
   private static ClientProof answer(
       byte[] secret,
-      Purpose purpose,
+      ConnectionPurpose purpose,
       byte[] challengeMessage,
       InetSocketAddress server,
       byte[] payload)
@@ -132,11 +132,11 @@ public final class ClientProof {
 
   /** Why a server has refused, and what to do; empty if the message is no refusal. */
   public static String refusal(byte[] message) {
-    return Proofs.kindOf(message) == Proofs.REFUSAL ? Refusal.in(message).toClient() : "";
+    return Proofs.kindOf(message) == Proofs.REFUSAL ? RefusalReason.in(message).toClient() : "";
   }
 
   /** What to say about a server that serves without a proof. */
   public static String withoutSecret() {
-    return Refusal.NO_SECRET.toClient();
+    return RefusalReason.NO_SECRET.toClient();
   }
 }

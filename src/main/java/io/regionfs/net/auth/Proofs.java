@@ -63,7 +63,11 @@ final class Proofs {
 
   /** The proof of a client whose message has everything but the proof. */
   static byte[] ofClient(
-      byte[] secret, Purpose purpose, byte[] challenge, InetSocketAddress server, byte[] message) {
+      byte[] secret,
+      ConnectionPurpose purpose,
+      byte[] challenge,
+      InetSocketAddress server,
+      byte[] message) {
     byte[] rest = Arrays.copyOf(message, BYTES);
     Arrays.fill(rest, CLIENT_PROOF_AT, CLIENT_PROOF_AT + MAC_BYTES, (byte) 0);
     return shortened(mac(key(secret, purpose, "client"), challenge, name(server), rest));
@@ -71,12 +75,16 @@ final class Proofs {
 
   /** The proof of a server that answers this message of a client. */
   static byte[] ofServer(
-      byte[] secret, Purpose purpose, byte[] challenge, byte[] clientMessage, byte[] payload) {
+      byte[] secret,
+      ConnectionPurpose purpose,
+      byte[] challenge,
+      byte[] clientMessage,
+      byte[] payload) {
     byte[] asked = Arrays.copyOf(clientMessage, BYTES);
     return shortened(mac(key(secret, purpose, "server"), challenge, asked, payload));
   }
 
-  private static byte[] key(byte[] secret, Purpose purpose, String role) {
+  private static byte[] key(byte[] secret, ConnectionPurpose purpose, String role) {
     String label = "regionfs 1 " + purpose + " " + role;
     return mac(secret, label.getBytes(StandardCharsets.US_ASCII));
   }

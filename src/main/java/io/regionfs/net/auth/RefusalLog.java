@@ -17,7 +17,7 @@ public final class RefusalLog {
   private static final long PERIOD_NANOS = TimeUnit.HOURS.toNanos(1);
   private static final int MOST = 64;
 
-  private record Case(InetAddress client, Refusal reason) {}
+  private record Case(InetAddress client, RefusalReason reason) {}
 
   private final String connection;
 
@@ -31,7 +31,7 @@ public final class RefusalLog {
     this.connection = connection;
   }
 
-  public synchronized void refused(InetAddress client, Refusal reason) {
+  public synchronized void refused(InetAddress client, RefusalReason reason) {
     Case refused = new Case(client, reason);
     if (logged.containsKey(refused) || logged.size() >= MOST) {
       long now = System.nanoTime();

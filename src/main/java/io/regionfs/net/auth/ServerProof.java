@@ -17,7 +17,7 @@ public final class ServerProof {
   private static final byte[] NOTHING = new byte[0];
 
   private final ClusterSecret secret;
-  private final Purpose purpose;
+  private final ConnectionPurpose purpose;
   private final InetSocketAddress listening;
   private final Challenges challenges;
   private final RefusalLog log;
@@ -25,12 +25,15 @@ public final class ServerProof {
   /**
    * @param listening the address of the listener, as clients know it
    */
-  public ServerProof(ClusterSecret secret, Purpose purpose, InetSocketAddress listening) {
+  public ServerProof(ClusterSecret secret, ConnectionPurpose purpose, InetSocketAddress listening) {
     this(secret, purpose, listening, System::nanoTime);
   }
 
   ServerProof(
-      ClusterSecret secret, Purpose purpose, InetSocketAddress listening, LongSupplier nanoTime) {
+      ClusterSecret secret,
+      ConnectionPurpose purpose,
+      InetSocketAddress listening,
+      LongSupplier nanoTime) {
     this.secret = secret;
     this.purpose = purpose;
     this.listening = listening;
@@ -101,7 +104,8 @@ public final class ServerProof {
 
   /** What the proof of the server is made with. */
   @SuppressWarnings("ArrayRecordComponent") // never compared
-  private record Key(byte[] secret, Purpose purpose, byte[] challenge, byte[] clientMessage) {
+  private record Key(
+      byte[] secret, ConnectionPurpose purpose, byte[] challenge, byte[] clientMessage) {
     byte[] accept(byte[] payload) {
       byte[] whole = Arrays.copyOf(payload, Proofs.BYTES - Proofs.SERVER_PAYLOAD_AT);
       return Proofs.message(Proofs.ACCEPT)
@@ -117,17 +121,17 @@ public final class ServerProof {
     if (!secret.isPresent()) {
       return kind == 0
           ? new Answer(NOTHING, false, new Admission(message, null, false))
-          : refuse(client, Refusal.NO_SECRET);
+          : refuse(client, RefusalReason.NO_SECRET);
     }
     return switch (kind) {
       case Proofs.HELLO -> challenge(client);
       case Proofs.PROOF -> judge(message, client);
-      default -> refuse(client, Refusal.NO_PROOF);
+      default -> refuse(client, RefusalReason.NO_PROOF);
     };
   }
 
   /** Refuses a client for a reason that only the transport knows. */
-  public Answer refuse(InetAddress client, Refusal reason) {
+  public Answer refuse(InetAddress client, RefusalReason reason) {
     log.refused(client, reason);
     return new Answer(reason.message(), false, null);
   }
@@ -143,7 +147,7 @@ public final class ServerProof {
     ByteBuffer in = ByteBuffer.wrap(message);
     long number = in.getLong(Proofs.NUMBER_AT);
     if (!challenges.isOpen(number)) {
-      return refuse(client, Refusal.USED_CHALLENGE);
+      return refuse(client, RefusalReason.USED_CHALLENGE);
     }
     byte[] challenge = challenges.of(number, client);
     byte[] proof =
@@ -151,15 +155,15 @@ public final class ServerProof {
             message, Proofs.CLIENT_PROOF_AT, Proofs.CLIENT_PROOF_AT + Proofs.MAC_BYTES);
     KnownSecrets known = secret.known();
     byte[] used = find(known.own(), challenge, message, proof);
-    boolean readOnly = used == null && purpose != Purpose.LOG;
+    boolean readOnly = used == null && purpose != ConnectionPurpose.LOG;
     if (readOnly) {
       used = find(known.ofReadOnlyHosts(), challenge, message, proof);
     }
     if (used == null) {
-      return refuse(client, Refusal.WRONG_PROOF);
+      return refuse(client, RefusalReason.WRONG_PROOF);
     }
     if (!challenges.close(number)) {
-      return refuse(client, Refusal.USED_CHALLENGE);
+      return refuse(client, RefusalReason.USED_CHALLENGE);
     }
     byte[] payload = Arrays.copyOfRange(message, Proofs.CLIENT_PAYLOAD_AT, Proofs.BYTES);
     Key key = new Key(used, purpose, challenge, message);

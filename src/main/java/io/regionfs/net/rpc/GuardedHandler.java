@@ -59,7 +59,7 @@ public final class GuardedHandler implements RpcHandler {
       handler.handle(readOnly ? request.toBuilder().setReadOnly(true).build() : request, once);
     } catch (Exception | LinkageError | StackOverflowError | AssertionError e) {
       LOG.error("handler failed on a {} request", request.getCallCase(), e);
-      once.reply(Refusal.of(Errno.EIO, "the peer failed on this request: " + e));
+      once.reply(ErrorReplies.of(Errno.EIO, "the peer failed on this request: " + e));
     }
   }
 
@@ -90,7 +90,7 @@ public final class GuardedHandler implements RpcHandler {
       int bytes = reply.getSerializedSize();
       if (bytes > RpcTransport.MAX_CALL_BYTES) {
         LOG.error("a {} reply of {} bytes is too large to send", reply.getResultCase(), bytes);
-        target.reply(Refusal.of(Errno.EOVERFLOW, "the reply has " + bytes + " bytes"));
+        target.reply(ErrorReplies.of(Errno.EOVERFLOW, "the reply has " + bytes + " bytes"));
       } else {
         target.reply(bytes > RpcTransport.MAX_MESSAGE_BYTES ? large.first(reply) : reply);
       }

@@ -45,7 +45,8 @@ final class LargeMessages {
       return null;
     }
     if (piece.getTotalBytes() < 0 || piece.getTotalBytes() > RpcTransport.MAX_CALL_BYTES) {
-      responder.reply(Refusal.of(Errno.E2BIG, "a request of " + piece.getTotalBytes() + " bytes"));
+      responder.reply(
+          ErrorReplies.of(Errno.E2BIG, "a request of " + piece.getTotalBytes() + " bytes"));
       return null;
     }
     ByteString bytes = gather(piece);
@@ -58,7 +59,7 @@ final class LargeMessages {
     try {
       return Request.parseFrom(bytes);
     } catch (InvalidProtocolBufferException e) {
-      responder.reply(Refusal.of(Errno.EPROTO, "the pieces do not fit: " + e.getMessage()));
+      responder.reply(ErrorReplies.of(Errno.EPROTO, "the pieces do not fit: " + e.getMessage()));
       return null;
     }
   }

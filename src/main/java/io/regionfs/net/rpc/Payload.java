@@ -1,6 +1,6 @@
 package io.regionfs.net.rpc;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,8 +42,8 @@ public final class Payload implements AutoCloseable {
   /** Allocates the memory if no transport has lent any. It is valid until {@link #close}. */
   public long address() {
     if (free == null) {
-      long own = Memory.allocate(capacity);
-      adopt(own, () -> Memory.free(own));
+      long own = RawMemory.allocate(capacity);
+      adopt(own, () -> RawMemory.free(own));
     }
     return address;
   }

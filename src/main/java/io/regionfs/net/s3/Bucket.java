@@ -34,11 +34,11 @@ public final class Bucket implements ReadableBucket {
   private static final int TRANSFER_THREADS = 128;
 
   private final BucketAddress address;
-  private final Requests requests;
+  private final BucketClient requests;
   private final ExecutorService transfers;
   private final PartBuffers buffers;
   private final RangesAhead ahead;
-  private final Patience patience;
+  private final RetryPolicy retryPolicy;
 
   /**
    * @param next the token of the next page; null: this is the last
@@ -69,29 +69,29 @@ public final class Bucket implements ReadableBucket {
   public Bucket(
       BucketAddress address, Endpoint endpoint, AccessKeys.Source keys, WaitNotices notices) {
     this.address = address;
-    this.requests = new Requests(address, endpoint, keys, notices);
+    this.requests = new BucketClient(address, endpoint, keys, notices);
     this.transfers = DaemonThreads.pool(TRANSFER_THREADS, "bucket-transfer");
     this.buffers = PartBuffers.ofProcess();
     this.ahead = RangesAhead.ofProcess();
-    this.patience = Patience.USUAL;
+    this.retryPolicy = RetryPolicy.USUAL;
   }
 
-  private Bucket(Bucket shared, Patience patience) {
+  private Bucket(Bucket shared, RetryPolicy retryPolicy) {
     this.address = shared.address;
     this.requests = shared.requests;
     this.transfers = shared.transfers;
     this.buffers = shared.buffers;
     this.ahead = shared.ahead;
-    this.patience = patience;
+    this.retryPolicy = retryPolicy;
   }
 
   /** A view that retries for so long instead of a minute. Closing either closes both. */
   public Bucket withPatience(Duration other) {
-    return withPatience(patience.retryingFor(other));
+    return withPatience(retryPolicy.retryingFor(other));
   }
 
   @Override
-  public Bucket withPatience(Patience other) {
+  public Bucket withPatience(RetryPolicy other) {
     return new Bucket(this, other);
   }
 
@@ -301,7 +301,7 @@ public final class Bucket implements ReadableBucket {
         .isPresent();
   }
 
-  private <T> Optional<T> remove(String key, Requests.Request<T> request) throws IOException {
+  private <T> Optional<T> remove(String key, BucketClient.Request<T> request) throws IOException {
     try {
       return Optional.of(call(key, request));
     } catch (BucketException e) {
@@ -312,21 +312,21 @@ public final class Bucket implements ReadableBucket {
     }
   }
 
-  <T> Call<T> begin(String key, Requests.Request<T> request) {
-    return requests.begin(key, patience, request);
+  <T> Call<T> begin(String key, BucketClient.Request<T> request) {
+    return requests.begin(key, retryPolicy, request);
   }
 
-  <T> T call(String key, Requests.Request<T> request) throws IOException {
+  <T> T call(String key, BucketClient.Request<T> request) throws IOException {
     try (Call<T> call = begin(key, request)) {
       return call.await();
     }
   }
 
   /** Makes a {@link ConfirmedWrite}, and returns its receipt. */
-  <T> String write(String key, Requests.Request<T> request, Function<T, String> receipt)
+  <T> String write(String key, BucketClient.Request<T> request, Function<T, String> receipt)
       throws IOException {
     return receipt.apply(
-        withPatience(patience.ofUpload())
+        withPatience(retryPolicy.ofUpload())
             .call(key, new ConfirmedWrite<>(request, receipt, requests.connections())));
   }
 

@@ -25,10 +25,10 @@ final class Call<T> implements AutoCloseable {
   /** A doubtful failure is final when it has come so often. */
   static final int DOUBTFUL_ATTEMPTS = 3;
 
-  private final Requests requests;
-  private final Requests.Request<T> request;
+  private final BucketClient bucketClient;
+  private final BucketClient.Request<T> request;
   private final Failures failures;
-  private final Patience patience;
+  private final RetryPolicy retryPolicy;
   private @Nullable Attempt attempt;
   private Streak streak = new Streak();
   private long silenceNanos;
@@ -44,12 +44,17 @@ final class Call<T> implements AutoCloseable {
     @Nullable Long stuckNanos;
   }
 
-  Call(Requests requests, Requests.Request<T> request, Failures failures, Patience patience) {
-    this.requests = requests;
+  Call(
+      BucketClient bucketClient,
+      BucketClient.Request<T> request,
+      Failures failures,
+      RetryPolicy retryPolicy) {
+    this.bucketClient = bucketClient;
     this.request = request;
     this.failures = failures;
-    this.patience = patience;
-    this.silenceNanos = Math.max(patience.silence().toNanos(), 2 * requests.usualSilenceNanos());
+    this.retryPolicy = retryPolicy;
+    this.silenceNanos =
+        Math.max(retryPolicy.silence().toNanos(), 2 * bucketClient.usualSilenceNanos());
   }
 
   T await() throws IOException {
@@ -71,7 +76,7 @@ final class Call<T> implements AutoCloseable {
       } while (result == null && System.nanoTime() - start < time.toNanos());
       return result;
     } catch (InterruptedException e) {
-      throw Requests.interrupted();
+      throw BucketClient.interrupted();
     }
   }
 
@@ -81,7 +86,7 @@ final class Call<T> implements AutoCloseable {
     try {
       T result = current.answer.get(LOOK_NANOS, TimeUnit.NANOSECONDS);
       attempt = null;
-      requests.onAnswer(current.longestSilenceNanos);
+      bucketClient.onAnswer(current.longestSilenceNanos);
       return request.checked(result);
     } catch (TimeoutException e) {
       long silence = current.measureSilence();
@@ -98,8 +103,8 @@ final class Call<T> implements AutoCloseable {
   private void tellSilence(Attempt current, long silence) {
     // An attempt that has moved bytes may well succeed.
     long nanos = current.hasMoved() ? silence : stuckFor(current);
-    if (nanos >= 2 * requests.usualSilenceNanos()) {
-      requests.notices().onWaiting(nanos, () -> "" + silenceOf(nanos).getMessage());
+    if (nanos >= 2 * bucketClient.usualSilenceNanos()) {
+      bucketClient.notices().onWaiting(nanos, () -> "" + silenceOf(nanos).getMessage());
     }
   }
 
@@ -113,9 +118,9 @@ final class Call<T> implements AutoCloseable {
   }
 
   private void onSilence(Attempt silent) throws BucketException {
-    requests.connections().onFailure(silent.way);
+    bucketClient.connections().onFailure(silent.way);
     boolean advanced = abandon(silent);
-    if (!advanced && ++streak.silent >= patience.silentAttempts()) {
+    if (!advanced && ++streak.silent >= retryPolicy.silentAttempts()) {
       throw silenceOf(silenceNanos);
     }
     if (!advanced || silenceNanos < LONG_STALL_NANOS) {
@@ -126,19 +131,19 @@ final class Call<T> implements AutoCloseable {
   private void onFailure(Attempt failed, BucketException failure)
       throws BucketException, InterruptedException {
     if (!abandon(failed) && failure.kind().isTransient()) {
-      requests.connections().onFailure(failed.way);
+      bucketClient.connections().onFailure(failed.way);
     }
     long now = System.nanoTime();
     long since = streak.sinceNanos != null ? streak.sinceNanos : now;
     streak.sinceNanos = since;
     boolean repeats =
         failure.isDoubtful()
-            ? ++streak.doubtful < DOUBTFUL_ATTEMPTS && !patience.retrying().isZero()
-            : failure.kind().isTransient() && now - since < patience.retrying().toNanos();
+            ? ++streak.doubtful < DOUBTFUL_ATTEMPTS && !retryPolicy.retrying().isZero()
+            : failure.kind().isTransient() && now - since < retryPolicy.retrying().toNanos();
     if (!repeats) {
       throw failure;
     }
-    requests.notices().onWaiting(stuckFor(failed), () -> "" + failure.getMessage());
+    bucketClient.notices().onWaiting(stuckFor(failed), () -> "" + failure.getMessage());
     BACKOFF.sleepWithJitter(SystemEnvironment.ofProcess(), ++streak.pauses);
   }
 
@@ -166,10 +171,10 @@ final class Call<T> implements AutoCloseable {
   }
 
   private final class Attempt {
-    private final int way = requests.connections().way();
+    private final int way = bucketClient.connections().way();
     private final long keptBefore = request.keptBytes();
     private final AtomicLong received = new AtomicLong();
-    private final CompletableFuture<T> answer = requests.send(request, received);
+    private final CompletableFuture<T> answer = bucketClient.send(request, received);
     private final long progressBefore = request.progress();
     private long progress = progressBefore;
     private long movedNanos = System.nanoTime();

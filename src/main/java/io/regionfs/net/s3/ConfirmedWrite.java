@@ -12,8 +12,8 @@ import software.amazon.awssdk.services.s3.S3AsyncClient;
  * @param receipt the ETag or id without which the request is repeated
  */
 record ConfirmedWrite<T>(
-    Requests.Request<T> request, Function<T, String> receipt, Connections connections)
-    implements Requests.Request<T> {
+    BucketClient.Request<T> request, Function<T, String> receipt, Connections connections)
+    implements BucketClient.Request<T> {
   @Override
   public CompletableFuture<T> send(S3AsyncClient client, AwsRequestOverrideConfiguration watched) {
     return request.send(client, watched);

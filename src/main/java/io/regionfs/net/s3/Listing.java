@@ -8,7 +8,8 @@ import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
 import software.amazon.awssdk.services.s3.model.S3Object;
 
 /** The request for one page of keys. */
-record Listing(ListObjectsV2Request request) implements Requests.Request<ListObjectsV2Response> {
+record Listing(ListObjectsV2Request request)
+    implements BucketClient.Request<ListObjectsV2Response> {
   @Override
   public CompletableFuture<ListObjectsV2Response> send(
       S3AsyncClient client, AwsRequestOverrideConfiguration watched) {

@@ -98,7 +98,7 @@ final class ObjectStream extends InputStream {
       requestAhead();
       unbuffered.close();
       if (!ahead.isEmpty()) {
-        var _ = Requests.resultOf(ahead.element().read);
+        var _ = BucketClient.resultOf(ahead.element().read);
         currentLoan = ahead.remove().loan;
         return currentLoan.buffer();
       }

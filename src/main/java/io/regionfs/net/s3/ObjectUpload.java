@@ -93,13 +93,13 @@ record ObjectUpload(Bucket bucket, String key, PartBuffers buffers, ExecutorServ
     /** Throws the failure of a part, so that no further ones are sent. */
     synchronized void collectEnded() throws IOException {
       while (!underWay.isEmpty() && underWay.element().isDone()) {
-        stored.add(Requests.resultOf(underWay.remove()));
+        stored.add(BucketClient.resultOf(underWay.remove()));
       }
     }
 
     synchronized List<CompletedPart> awaitAll() throws IOException {
       while (!underWay.isEmpty()) {
-        stored.add(Requests.resultOf(underWay.remove()));
+        stored.add(BucketClient.resultOf(underWay.remove()));
       }
       return stored.stream().sorted(Comparator.comparing(CompletedPart::partNumber)).toList();
     }

@@ -1,7 +1,7 @@
 package io.regionfs.net.s3;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.FlightWindow;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
@@ -58,7 +58,7 @@ final class PartBuffers {
         turn.unlock();
       }
     } catch (InterruptedException e) {
-      throw Requests.interrupted();
+      throw BucketClient.interrupted();
     }
   }
 
@@ -94,7 +94,7 @@ final class PartBuffers {
     }
     // The process stays beside the job, so it keeps no more than it began with.
     while (idle.size() > FIRST_PARTS) {
-      Memory.free(idle.pop());
+      RawMemory.free(idle.pop());
     }
     notifyAll();
   }

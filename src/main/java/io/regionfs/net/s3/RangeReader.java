@@ -106,7 +106,7 @@ public final class RangeReader implements ReadableBucket.Reader {
     }
   }
 
-  private final class Filling implements Requests.Request<StoredObject> {
+  private final class Filling implements BucketClient.Request<StoredObject> {
     private final ReadTarget into;
     private CompletableFuture<StoredObject> filled = new CompletableFuture<>();
 

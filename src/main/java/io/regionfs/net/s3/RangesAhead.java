@@ -3,7 +3,7 @@ package io.regionfs.net.s3;
 import static io.regionfs.base.threads.FlightWindow.REQUEST_BYTES;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.memory.SpareMemory;
 import io.regionfs.base.threads.FlightWindow;
 import java.io.IOException;
@@ -84,7 +84,7 @@ final class RangesAhead {
     lentBytes -= REQUEST_BYTES;
     // The process of a load may stay beside the job.
     if (lentBytes == 0 || spareBytes.getAsLong() < 0) {
-      idle.forEach(Memory::free);
+      idle.forEach(RawMemory::free);
       idle.clear();
     }
   }

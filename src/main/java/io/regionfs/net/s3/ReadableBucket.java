@@ -27,7 +27,7 @@ public interface ReadableBucket extends Closeable {
         BucketAddress address, Endpoint endpoint, AccessKeys.Source keys, boolean anyRegion)
         throws IOException {
       try (ReadableBucket bucket = open(address, endpoint, keys)) {
-        bucket.withPatience(Patience.PROBE).check();
+        bucket.withPatience(RetryPolicy.PROBE).check();
         return endpoint;
       } catch (BucketException e) {
         String region =
@@ -59,7 +59,7 @@ public interface ReadableBucket extends Closeable {
   BucketAddress address();
 
   /** A view of the same client. Closing either closes both. */
-  ReadableBucket withPatience(Patience other);
+  ReadableBucket withPatience(RetryPolicy other);
 
   /** Whether the server has lately taken seconds for an answer. */
   boolean isSlow();

@@ -48,7 +48,7 @@ public interface Batch {
    * the hosts. {@link DeviceLimits#atomics} of the peer's device says with which other accesses
    * this is atomic.
    *
-   * @throws UnsupportedOperationException if this host's device has {@link Atomics#NONE}
+   * @throws UnsupportedOperationException if this host's device has {@link AtomicCapability#NONE}
    */
   void compareAndSwap(
       long localAddress,
@@ -62,7 +62,7 @@ public interface Batch {
    * Adds {@code delta} to the 8 bytes at an aligned remote address, and stores their old value at
    * {@code localAddress}. Byte order and atomicity are as for {@link #compareAndSwap}.
    *
-   * @throws UnsupportedOperationException if this host's device has {@link Atomics#NONE}
+   * @throws UnsupportedOperationException if this host's device has {@link AtomicCapability#NONE}
    */
   void fetchAndAdd(long localAddress, int localKey, long remoteAddress, int remoteKey, long delta);
 }

@@ -25,8 +25,8 @@ public interface Fabric extends AutoCloseable {
   DeviceLimits limits();
 
   /** What may be registered. This never changes. */
-  default LockedMemory lockedMemory() {
-    return LockedMemory.UNLIMITED;
+  default MemlockBudget lockedMemory() {
+    return MemlockBudget.UNLIMITED;
   }
 
   /**

@@ -71,11 +71,11 @@ public final class LocalTree implements PermissionRules.Inodes {
   }
 
   @Override
-  public ProtectedInode get(InodeId inode) {
+  public InodePermissions get(InodeId inode) {
     Path path = path(inode);
     try {
       int mode = (int) Files.getAttribute(path, "unix:mode");
-      return new ProtectedInode(
+      return new InodePermissions(
           inode,
           Objects.requireNonNull(FileType.of(mode)),
           mode & 07777,
@@ -92,7 +92,7 @@ public final class LocalTree implements PermissionRules.Inodes {
   }
 
   @Override
-  public @Nullable ProtectedInode named(InodeId directory, Name name) {
+  public @Nullable InodePermissions named(InodeId directory, Name name) {
     Path path = path(directory).resolve(name.toString());
     return Files.exists(path) ? get(id(top.relativize(path).toString())) : null;
   }

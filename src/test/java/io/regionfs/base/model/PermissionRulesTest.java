@@ -1,8 +1,8 @@
 package io.regionfs.base.model;
 
-import static io.regionfs.base.model.ProtectedInode.EXECUTE;
-import static io.regionfs.base.model.ProtectedInode.READ;
-import static io.regionfs.base.model.ProtectedInode.WRITE;
+import static io.regionfs.base.model.InodePermissions.EXECUTE;
+import static io.regionfs.base.model.InodePermissions.READ;
+import static io.regionfs.base.model.InodePermissions.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -22,8 +22,8 @@ class PermissionRulesTest {
   private static final InodeId INODE = new InodeId(7);
   private static final Credentials CALLER = Credentials.of(USER, GROUP);
 
-  private static ProtectedInode file(int mode, int uid, int gid, int... acl) {
-    return new ProtectedInode(INODE, FileType.FILE, mode, uid, gid, () -> acl(acl));
+  private static InodePermissions file(int mode, int uid, int gid, int... acl) {
+    return new InodePermissions(INODE, FileType.FILE, mode, uid, gid, () -> acl(acl));
   }
 
   /** Entries of tag, permissions, id. */
@@ -40,16 +40,16 @@ class PermissionRulesTest {
     return acl.array();
   }
 
-  private static PermissionRules rules(ProtectedInode inode, Credentials who) {
+  private static PermissionRules rules(InodePermissions inode, Credentials who) {
     return new PermissionRules(
         new PermissionRules.Inodes() {
           @Override
-          public ProtectedInode get(InodeId id) {
+          public InodePermissions get(InodeId id) {
             return inode;
           }
 
           @Override
-          public @Nullable ProtectedInode named(InodeId directory, Name name) {
+          public @Nullable InodePermissions named(InodeId directory, Name name) {
             return inode;
           }
         },
@@ -68,7 +68,7 @@ class PermissionRulesTest {
 
   @Test
   void anAclNamesUsersAndGroups() {
-    ProtectedInode named =
+    InodePermissions named =
         file(
             0074,
             1,
@@ -90,10 +90,10 @@ class PermissionRulesTest {
             NO_ID);
     assertThat(named.permits(CALLER, READ)).isTrue();
     assertThat(named.permits(CALLER, WRITE)).as("beyond the mask").isFalse();
-    ProtectedInode ofGroup =
+    InodePermissions ofGroup =
         file(0074, 1, 2, 1, 0, NO_ID, 4, 0, NO_ID, 8, 0, GROUP, 16, 7, NO_ID, 32, READ, NO_ID);
     assertThat(ofGroup.permits(CALLER, READ)).as("in a group without rights").isFalse();
-    ProtectedInode ofOthers =
+    InodePermissions ofOthers =
         file(0074, 1, 2, 1, 0, NO_ID, 4, 0, NO_ID, 8, 7, GROUP + 1, 16, 7, NO_ID, 32, READ, NO_ID);
     assertThat(ofOthers.permits(CALLER, READ)).as("as one of the others").isTrue();
     assertThat(ofOthers.permits(CALLER, WRITE)).isFalse();

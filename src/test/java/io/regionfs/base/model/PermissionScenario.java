@@ -1,7 +1,7 @@
 package io.regionfs.base.model;
 
-import static io.regionfs.base.model.ProtectedInode.READ;
-import static io.regionfs.base.model.ProtectedInode.WRITE;
+import static io.regionfs.base.model.InodePermissions.READ;
+import static io.regionfs.base.model.InodePermissions.WRITE;
 
 import io.regionfs.base.model.AttributeChange.TimeChange;
 import java.nio.ByteBuffer;

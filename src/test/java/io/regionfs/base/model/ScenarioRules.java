@@ -32,7 +32,7 @@ final class ScenarioRules {
       case MAKE_DEVICE -> rules.add(one, FileType.CHARACTER_DEVICE, 1);
       case MAKE_DIRECTORY -> rules.add(one, FileType.DIRECTORY, 0);
       case LINK -> {
-        rules.access(one, ProtectedInode.EXECUTE);
+        rules.access(one, InodePermissions.EXECUTE);
         rules.protectedHardLink(target);
         rules.add(one, FileType.FILE, 0);
       }

@@ -1,7 +1,7 @@
 package io.regionfs.base.model;
 
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.Threads;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -48,7 +48,7 @@ final class SystemCallAs {
     List<Long> allocated = new ArrayList<>();
     long[] words = words(arguments, allocated);
     int errno = call(number, words) == -1 ? LibC.errno() : 0;
-    allocated.forEach(Memory::free);
+    allocated.forEach(RawMemory::free);
     return errno;
   }
 
@@ -66,7 +66,7 @@ final class SystemCallAs {
         });
     thread.start();
     Threads.joinUninterruptibly(thread);
-    allocated.forEach(Memory::free);
+    allocated.forEach(RawMemory::free);
     return errno.get();
   }
 
@@ -83,9 +83,9 @@ final class SystemCallAs {
         value instanceof String text
             ? (text + '\0').getBytes(StandardCharsets.UTF_8)
             : (byte[]) value;
-    long address = Memory.allocate(bytes.length + 1L);
+    long address = RawMemory.allocate(bytes.length + 1L);
     allocated.add(address);
-    Memory.put(address, bytes, 0, bytes.length);
+    RawMemory.put(address, bytes, 0, bytes.length);
     return address;
   }
 
@@ -101,10 +101,10 @@ final class SystemCallAs {
     call(SETGROUPS, who.groups().size(), groups);
     call(SETFSGID, who.gid());
     call(SETFSUID, who.uid());
-    Memory.putInt(capabilities, CAPABILITY_VERSION);
+    RawMemory.putInt(capabilities, CAPABILITY_VERSION);
     call(CAPGET, capabilities, capabilities + 8);
-    Memory.putInt(capabilities + 8, (int) who.capabilities());
-    Memory.putInt(capabilities + 8 + 12, (int) (who.capabilities() >>> 32));
+    RawMemory.putInt(capabilities + 8, (int) who.capabilities());
+    RawMemory.putInt(capabilities + 8 + 12, (int) (who.capabilities() >>> 32));
     if (call(CAPSET, capabilities, capabilities + 8) != 0) {
       throw new AssertionError("capset: " + LibC.errno());
     }

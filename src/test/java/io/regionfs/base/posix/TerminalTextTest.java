@@ -33,7 +33,7 @@ class TerminalTextTest {
   @Test
   void aSuggestedCommandIsPlainTextAndNamesTheRightFile() throws IOException {
     String name = "it's\n\033[2J\\n ä" + Character.toString(0x202e) + "7";
-    String command = ShellWords.command("printf", "%s", name);
+    String command = ShellQuoting.command("printf", "%s", name);
     assertThat(TerminalText.escape(command)).isEqualTo(command);
     Process shell = new ProcessBuilder("bash", "-c", command).start();
     assertThat(new String(shell.getInputStream().readAllBytes(), StandardCharsets.UTF_8))

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import io.regionfs.StoredState;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.base.threads.SystemEnvironment;
 import io.regionfs.caching.disk.PieceStore.Found;
@@ -50,7 +50,7 @@ class PieceFilesTest {
 
   private boolean write(PieceFiles store, PieceKey key) {
     try (PieceBuffer piece = new PieceBuffer(BYTES, 0, BYTES)) {
-      Memory.put(piece.addressOf(0), bytes, 0, BYTES);
+      RawMemory.put(piece.addressOf(0), bytes, 0, BYTES);
       return store.write(key, piece, new Claim(0, began, began, lot -> true)) == Shortage.NONE;
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -61,7 +61,7 @@ class PieceFilesTest {
     try (PieceBuffer range = new PieceBuffer(BYTES, offset, length)) {
       Found found = store.read(key, range);
       if (found == Found.PIECE) {
-        assertThat(Memory.bytes(range.addressOf(offset), length))
+        assertThat(RawMemory.bytes(range.addressOf(offset), length))
             .isEqualTo(Arrays.copyOfRange(bytes, offset, offset + length));
       }
       return found;
@@ -224,7 +224,7 @@ class PieceFilesTest {
       try (PieceBuffer piece = new PieceBuffer(length, 0, length)) {
         PieceKey key = new PieceKey(origin, "train/large", start / pieceBytes, version);
         assertThat(store.read(key, piece)).isEqualTo(Found.PIECE);
-        assertThat(Memory.bytes(piece.addressOf(0), length))
+        assertThat(RawMemory.bytes(piece.addressOf(0), length))
             .isEqualTo(Arrays.copyOfRange(large, start, start + length));
       }
     }

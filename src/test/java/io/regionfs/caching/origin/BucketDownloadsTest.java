@@ -7,7 +7,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FileIdentity;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.SystemEnvironment;
 import io.regionfs.net.s3.AccessKeys;
 import io.regionfs.net.s3.MockBucket;
@@ -54,7 +54,7 @@ class BucketDownloadsTest {
         new Origin.File(
             InodeId.ROOT,
             "a",
-            Version.of(
+            OriginFileVersion.of(
                 Objects.requireNonNull(tree.find("", List.of("a"), any -> true).get("a")).stat()),
             FileIdentity.NONE,
             Instant.EPOCH);
@@ -79,7 +79,10 @@ class BucketDownloadsTest {
     try {
       assertThat(
               origin.read(
-                  cache, file, range, (address, count) -> Memory.get(address, got, offset, count)))
+                  cache,
+                  file,
+                  range,
+                  (address, count) -> RawMemory.get(address, got, offset, count)))
           .isTrue();
       return 0;
     } catch (FsException e) {

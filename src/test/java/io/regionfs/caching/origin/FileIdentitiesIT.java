@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.base.threads.SystemEnvironment;
@@ -62,7 +62,11 @@ class FileIdentitiesIT {
           Objects.requireNonNull(
               origin.tree(record).find("set", List.of("labels"), any -> true).get("labels"));
       return new Origin.File(
-          InodeId.ROOT, "set/labels", Version.of(found.stat()), found.identity(), Instant.now());
+          InodeId.ROOT,
+          "set/labels",
+          OriginFileVersion.of(found.stat()),
+          found.identity(),
+          Instant.now());
     }
 
     /** Null if the origin has not that file. */
@@ -70,7 +74,7 @@ class FileIdentitiesIT {
       byte[] bytes = new byte[LENGTH];
       OriginRead range =
           OriginRead.newBuilder().setOffset(MIDDLE).setLength(LENGTH).setTolerant(tolerant).build();
-      return origin.read(record, file, range, (from, count) -> Memory.get(from, bytes, 0, count))
+      return origin.read(record, file, range, (from, count) -> RawMemory.get(from, bytes, 0, count))
           ? bytes
           : null;
     }

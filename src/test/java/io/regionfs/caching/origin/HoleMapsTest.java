@@ -2,8 +2,8 @@ package io.regionfs.caching.origin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.caching.origin.HoleMaps.Hole;
 import java.io.IOException;
@@ -51,7 +51,7 @@ class HoleMapsTest {
       file.write(data);
     }
     List<Hole> reported = List.of(new Hole((long) holeStart * MIB, (long) holeEnd * MIB));
-    int file = FilesAt.open(FilesAt.AT_FDCWD, path.toString(), LibC.O_RDONLY, 0);
+    int file = AtSyscalls.open(AtSyscalls.AT_FDCWD, path.toString(), LibC.O_RDONLY, 0);
     try {
       assertThat(HoleMaps.isCredible(file, stat((long) allocated * MIB), reported))
           .isEqualTo(credible);

@@ -3,8 +3,8 @@ package io.regionfs.caching.origin;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.posix.Memory;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawMemory;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.OriginRead;
 import java.io.IOException;
@@ -30,20 +30,21 @@ abstract class OriginContract {
   abstract void delete(String path) throws IOException;
 
   private Origin.File imported(String name) throws IOException {
-    String path = NativeText.of(name);
+    String path = RawNames.of(name);
     OriginTree tree = origin.tree(cache);
     tree.load(path);
     OriginTree.Found found =
         Objects.requireNonNull(tree.find("", List.of(path), any -> true).get(path));
     return new Origin.File(
-        InodeId.ROOT, path, Version.of(found.stat()), found.identity(), Instant.EPOCH);
+        InodeId.ROOT, path, OriginFileVersion.of(found.stat()), found.identity(), Instant.EPOCH);
   }
 
   /** Null if the origin has not that version. */
   private @Nullable String read(Origin.File file, int offset, int length) {
     byte[] bytes = new byte[length];
     OriginRead range = OriginRead.newBuilder().setOffset(offset).setLength(length).build();
-    if (origin.read(cache, file, range, (address, count) -> Memory.get(address, bytes, 0, count))) {
+    if (origin.read(
+        cache, file, range, (address, count) -> RawMemory.get(address, bytes, 0, count))) {
       return new String(bytes, StandardCharsets.UTF_8);
     }
     assertThat(bytes).containsOnly(0);

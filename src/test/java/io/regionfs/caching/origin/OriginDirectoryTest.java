@@ -7,8 +7,8 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import com.google.protobuf.ByteString;
 import io.regionfs.base.model.FileIdentity;
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.posix.FilesAt;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.AtSyscalls;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.processes.ActingUser;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.OriginRead;
@@ -48,8 +48,8 @@ class OriginDirectoryTest {
     return cache(origin, ActingUser.own().uid());
   }
 
-  private static Version version(Path file) throws IOException {
-    return Version.of(FilesAt.stat(file.toString()));
+  private static OriginFileVersion version(Path file) throws IOException {
+    return OriginFileVersion.of(AtSyscalls.stat(file.toString()));
   }
 
   private static Path mode(Path path, String permissions) throws IOException {
@@ -59,7 +59,7 @@ class OriginDirectoryTest {
   @Test
   void aRewriteWithTheOldSizeAndTimeIsAnotherVersion() throws Exception {
     Path file = Files.writeString(here.resolve("a"), "first");
-    Version first = version(file);
+    OriginFileVersion first = version(file);
     FileTime time = Files.getLastModifiedTime(file);
     OriginDirectory origin = new OriginDirectory(own(here));
     assertThat(read(origin, "a", first, 1, 3)).isEqualTo(ByteString.copyFromUtf8("irs"));
@@ -85,7 +85,7 @@ class OriginDirectoryTest {
   void noLinkIsFollowed() throws Exception {
     Path top = Files.createDirectory(here.resolve("top"));
     Path outside = Files.createDirectory(here.resolve("outside"));
-    Version version = version(Files.writeString(outside.resolve("a"), "private"));
+    OriginFileVersion version = version(Files.writeString(outside.resolve("a"), "private"));
     Files.createSymbolicLink(top.resolve("directory"), outside);
     Files.createSymbolicLink(top.resolve("file"), outside.resolve("a"));
 
@@ -106,7 +106,7 @@ class OriginDirectoryTest {
     mode(here, "rwxr-xr-x");
     Path file = mode(Files.writeString(here.resolve("a"), "group"), "rw-r-----");
     Files.setAttribute(file, "unix:gid", GROUP);
-    Version version = version(file);
+    OriginFileVersion version = version(file);
 
     assertThatThrownBy(() -> read(new OriginDirectory(cache(here, USER)), "a", version, 0, 5))
         .hasMessage("Permission denied");
@@ -136,7 +136,8 @@ class OriginDirectoryTest {
   void readsWholePiecesOfAFileWithAnOddSize() throws IOException {
     byte[] content = new byte[OriginService.MOST_BYTES + 4099];
     new Random(1).nextBytes(content);
-    Version version = Version.of(FilesAt.stat(Files.write(here.resolve("a"), content).toString()));
+    OriginFileVersion version =
+        OriginFileVersion.of(AtSyscalls.stat(Files.write(here.resolve("a"), content).toString()));
     OriginDirectory origin = new OriginDirectory(own(here));
 
     assertThat(read(origin, "a", version, 0, OriginService.MOST_BYTES))
@@ -148,7 +149,7 @@ class OriginDirectoryTest {
   @Test
   void aFileThatIsNotAvailableAtOnceIsWaitedFor() throws Exception {
     Path file = Files.writeString(here.resolve("a"), "leased");
-    Version version = version(file);
+    OriginFileVersion version = version(file);
     String holdLease =
         """
         import fcntl, os, signal, sys
@@ -171,7 +172,7 @@ class OriginDirectoryTest {
 
   /** Null if the file has another version. */
   private static @Nullable ByteString read(
-      OriginDirectory origin, String path, Version version, long offset, int length)
+      OriginDirectory origin, String path, OriginFileVersion version, long offset, int length)
       throws IOException {
     byte[] bytes = new byte[length];
     OriginRead range = OriginRead.newBuilder().setOffset(offset).setLength(length).build();
@@ -180,7 +181,7 @@ class OriginDirectoryTest {
       if (!origin.withFile(path, file -> read.from(file, false, true))) {
         return null;
       }
-      read.passTo((from, count) -> Memory.get(from, bytes, 0, count));
+      read.passTo((from, count) -> RawMemory.get(from, bytes, 0, count));
       return ByteString.copyFrom(bytes);
     }
   }

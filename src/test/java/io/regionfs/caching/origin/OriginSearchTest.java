@@ -6,7 +6,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.threads.ManualEnvironment;
 import io.regionfs.metadata.ClusterNode;
-import io.regionfs.net.rpc.Refusal;
+import io.regionfs.net.rpc.ErrorReplies;
 import io.regionfs.proto.BucketRecord;
 import io.regionfs.proto.CacheRecord;
 import io.regionfs.proto.Reply;
@@ -54,7 +54,7 @@ class OriginSearchTest {
           clock.pass(Duration.ofSeconds(7));
           return reply.equals("ok")
               ? Reply.getDefaultInstance()
-              : Refusal.of(Errno.valueOf(reply), "");
+              : ErrorReplies.of(Errno.valueOf(reply), "");
         };
     OriginSearch search = new OriginSearch(clock, ADDED_AT_HOST_2, call, Duration.ofSeconds(35));
 

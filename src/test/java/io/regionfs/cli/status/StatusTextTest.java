@@ -2,7 +2,7 @@ package io.regionfs.cli.status;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.cli.output.Screen;
+import io.regionfs.cli.output.OutputWidth;
 import io.regionfs.daemon.admin.HostMessages;
 import io.regionfs.daemon.admin.Json;
 import io.regionfs.daemon.admin.NodeStatus;
@@ -106,7 +106,7 @@ class StatusTextTest {
                     host("a", "10.0.0.1:7470"),
                     host("b", "[fd77:1111:2222:3333:4444:5555:6666:7777]:7470")),
                 true)
-            .lines(new Screen(200, true));
+            .lines(new OutputWidth(200, true));
     int fabric = lines.get(0).indexOf("fabric");
     assertThat(lines).hasSize(3);
     assertThat(lines.subList(1, 3))
@@ -118,7 +118,7 @@ class StatusTextTest {
     for (int length = 1; length <= 50; length++) {
       String name = "h".repeat(length);
       List<String> lines =
-          StatusText.hosts(List.of(host(name, "10.0.0.1:7470")), true).lines(Screen.PIPE);
+          StatusText.hosts(List.of(host(name, "10.0.0.1:7470")), true).lines(OutputWidth.PIPE);
       assertThat(lines).allSatisfy(line -> assertThat(line).hasSizeLessThanOrEqualTo(80));
       assertThat(lines.get(1)).startsWith(name + " ").contains("1.0 TiB", "512 GiB");
     }
@@ -127,11 +127,11 @@ class StatusTextTest {
   @Test
   void sentencesAreWrappedButCommandsAndPipesAreNot() {
     String text = "see 'regionfs find --away', then run: regionfs host forget b";
-    assertThat(Screen.of("20", 80).wrap("-> ", text))
+    assertThat(OutputWidth.of("20", 80).wrap("-> ", text))
         .containsExactly(
             "-> see", "   'regionfs find --away',", "   then run:", "   regionfs host forget b");
-    assertThat(Screen.of(null, 0).wrap("-> ", text.repeat(3))).hasSize(1);
-    assertThat(Screen.of("wide", 132).columns()).isEqualTo(132);
+    assertThat(OutputWidth.of(null, 0).wrap("-> ", text.repeat(3))).hasSize(1);
+    assertThat(OutputWidth.of("wide", 132).columns()).isEqualTo(132);
   }
 
   @Test

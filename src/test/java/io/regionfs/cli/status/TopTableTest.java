@@ -3,7 +3,7 @@ package io.regionfs.cli.status;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.cli.output.Screen;
+import io.regionfs.cli.output.OutputWidth;
 import io.regionfs.daemon.admin.ActivityReply;
 import io.regionfs.daemon.admin.Json;
 import java.util.List;
@@ -33,7 +33,7 @@ class TopTableTest {
           ActivityReply.class);
 
   private static List<String> texts(TopTable.Order order, boolean reverse, int skip) {
-    return TopTable.of(REPORT, order, reverse, skip, Screen.PIPE).stream()
+    return TopTable.of(REPORT, order, reverse, skip, OutputWidth.PIPE).stream()
         .map(TopTable.Line::text)
         .toList();
   }
@@ -110,7 +110,7 @@ class TopTableTest {
             .replaceAll("/x[^\"]*", "/x");
     ActivityReply report = Json.convert(Json.parseObject(json), ActivityReply.class);
     List<String> lines =
-        TopTable.of(report, TopTable.Order.NAME, false, 0, new Screen(80, true)).stream()
+        TopTable.of(report, TopTable.Order.NAME, false, 0, new OutputWidth(80, true)).stream()
             .map(TopTable.Line::text)
             .toList();
     assertThat(lines).allSatisfy(line -> assertThat(line).hasSizeLessThanOrEqualTo(80));

@@ -2,8 +2,8 @@ package io.regionfs.cli.up;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.base.posix.FilesAt;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.AtSyscalls;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.testing.Polling;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -30,7 +30,8 @@ class UnsavedFilesTest {
 
   private Instant write(String name, int bytes) throws IOException {
     Files.createDirectories(mount.resolve(name).resolveSibling(""));
-    return FilesAt.stat(NativeText.of(Files.write(mount.resolve(name), new byte[bytes]))).changed();
+    return AtSyscalls.stat(RawNames.of(Files.write(mount.resolve(name), new byte[bytes])))
+        .changed();
   }
 
   @Test

@@ -42,7 +42,7 @@ public final class FakeMemory implements LockClock {
   }
 
   /** One program that uses the memory. */
-  public final class Program implements Steps {
+  public final class Program implements OrderedBatch {
     private final ByteBuffer own = ByteBuffer.allocate(64 << 10).order(ByteOrder.LITTLE_ENDIAN);
     private final List<Runnable> steps = new ArrayList<>();
     private long old;

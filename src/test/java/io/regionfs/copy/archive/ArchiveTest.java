@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.LibC;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -239,7 +239,7 @@ class ArchiveTest {
   @Test
   void aChangeMeanwhileIsNoticed() throws IOException {
     Files.writeString(tree.resolve("a"), "x");
-    int root = FilesAt.openDirectory(tree.toString());
+    int root = AtSyscalls.openDirectory(tree.toString());
     try (SavedFile file = SavedFile.open(root, "a")) {
       Files.writeString(tree.resolve("a"), "xy", StandardCharsets.UTF_8);
       assertThat(file.change()).contains("changed while");

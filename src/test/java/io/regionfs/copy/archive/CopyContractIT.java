@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.copy.persist.DirectoryTarget;
+import io.regionfs.copy.persist.PersistTarget;
 import io.regionfs.copy.persist.Persister;
 import io.regionfs.copy.persist.QuietRule;
 import io.regionfs.copy.persist.Restore;
-import io.regionfs.copy.persist.Target;
 import io.regionfs.jobs.agent.LocalStaging;
 import io.regionfs.testing.Polling;
 import io.regionfs.testing.Seeds;
@@ -91,7 +91,7 @@ class CopyContractIT {
       throws IOException {
     var never = new QuietRule(Duration.ofDays(1), Exclusions.NONE);
     var options = new Persister.Options(2, Exclusions.NONE, false, false, never);
-    try (Target target = new DirectoryTarget(store)) {
+    try (PersistTarget target = new DirectoryTarget(store)) {
       try (Persister persister = new Persister(from, target, options)) {
         var _ = persister.persist(progress);
       }
@@ -111,8 +111,8 @@ class CopyContractIT {
     mount("tmpfs", source);
     mount("tmpfs", disk);
     Files.createDirectory(copy);
-    int root = FilesAt.openDirectory("" + source);
-    boolean lacksXattrs = FilesAt.lacksXattr(root, "user.any");
+    int root = AtSyscalls.openDirectory("" + source);
+    boolean lacksXattrs = AtSyscalls.lacksXattr(root, "user.any");
     LibC.INSTANCE.close(root);
     assumeThat(lacksXattrs).as("a tmpfs without extended attributes").isFalse();
     SeededTree.make(source, seed, 2);
@@ -255,15 +255,15 @@ class CopyContractIT {
     Path file = Files.writeString(from.resolve("file"), "bytes");
     Files.createLink(from.resolve("plain/link"), file);
     byte[] acl = AclText.parse("user::rw-,user:77:rw-,group::---,mask::rw-,other::r--");
-    FilesAt.setXattr(FilesAt.AT_FDCWD, "" + file, "system.posix_acl_access", acl);
-    FilesAt.setXattr(FilesAt.AT_FDCWD, "" + file, "user.note", new byte[1]);
+    AtSyscalls.setXattr(AtSyscalls.AT_FDCWD, "" + file, "system.posix_acl_access", acl);
+    AtSyscalls.setXattr(AtSyscalls.AT_FDCWD, "" + file, "user.note", new byte[1]);
     mount("ramfs", copy.resolve("plain"));
 
     Route.STAGE_OUT.copy(from, copy);
 
     assertThat(copy.resolve("plain/link")).hasContent("bytes");
-    assertThat(FilesAt.stat(copy + "/plain/link").mode() & 0777).isEqualTo(0604);
-    assertThat(FilesAt.stat(copy + "/file").mode() & 0777).isEqualTo(0664);
+    assertThat(AtSyscalls.stat(copy + "/plain/link").mode() & 0777).isEqualTo(0604);
+    assertThat(AtSyscalls.stat(copy + "/file").mode() & 0777).isEqualTo(0664);
   }
 
   /** As NFS 3, ramfs answers that a file has no hole. */
@@ -282,6 +282,6 @@ class CopyContractIT {
     Route.STAGE_IN.copy(from, copy);
 
     assertThat(Files.mismatch(copy.resolve("sparse"), from.resolve("sparse"))).isNegative();
-    assertThat(FilesAt.stat(copy + "/sparse").allocatedBytes()).isLessThan(5 << 20);
+    assertThat(AtSyscalls.stat(copy + "/sparse").allocatedBytes()).isLessThan(5 << 20);
   }
 }

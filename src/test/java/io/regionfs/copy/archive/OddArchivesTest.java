@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.LibC;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -151,9 +151,9 @@ class OddArchivesTest {
     for (int depth = 100; depth >= 0; depth--) {
       assertThat(target.resolve("d/".repeat(depth) + "f")).hasContent("new");
     }
-    int root = FilesAt.openDirectory(target.toString());
+    int root = AtSyscalls.openDirectory(target.toString());
     try (Parents parents = new Parents(root)) {
-      assertThat(parents.of(FileNames.of("d/".repeat(100) + "f"), false)).isNotNull();
+      assertThat(parents.of(ArchivePaths.of("d/".repeat(100) + "f"), false)).isNotNull();
       assertThat(descriptorsIn(target.toRealPath())).isBetween(2, 20);
     } finally {
       LibC.INSTANCE.close(root);
@@ -346,7 +346,7 @@ class OddArchivesTest {
     String name = "d".repeat(200);
     try {
       int deepest = descend(tree, name, true);
-      FilesAt.makeSymlink("bottom", deepest, "link");
+      AtSyscalls.makeSymlink("bottom", deepest, "link");
       LibC.INSTANCE.close(deepest);
       Path saved = top.resolve("saved");
       try (TreeSaver saver = new TreeSaver(tree.toString(), progress);
@@ -357,7 +357,7 @@ class OddArchivesTest {
       load(Files.readAllBytes(saved), ArchiveSource.FILE);
       assertThat(reasons()).isEmpty();
       deepest = descend(target, name, false);
-      assertThat(FilesAt.readLink(deepest, "link")).isEqualTo("bottom");
+      assertThat(AtSyscalls.readLink(deepest, "link")).isEqualTo("bottom");
       LibC.INSTANCE.close(deepest);
     } finally {
       new ProcessBuilder("rm", "-rf", tree.toString(), target.toString()).start().waitFor();
@@ -365,12 +365,12 @@ class OddArchivesTest {
   }
 
   private static int descend(Path root, String name, boolean make) throws IOException {
-    int directory = FilesAt.openDirectory(root.toString());
+    int directory = AtSyscalls.openDirectory(root.toString());
     for (int level = 0; level < 100; level++) {
       if (make) {
-        FilesAt.makeDirectory(directory, name, 0755);
+        AtSyscalls.makeDirectory(directory, name, 0755);
       }
-      int below = FilesAt.open(directory, name, LibC.O_DIRECTORY, 0);
+      int below = AtSyscalls.open(directory, name, LibC.O_DIRECTORY, 0);
       LibC.INSTANCE.close(directory);
       directory = below;
     }

@@ -3,8 +3,8 @@ package io.regionfs.copy.archive;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -43,7 +43,7 @@ class RemovalListTest {
         List.of(),
         TIME,
         TIME,
-        hidden.isEmpty() ? Map.of() : Map.of(Caches.HIDDEN, hidden.getBytes(ISO_8859_1)),
+        hidden.isEmpty() ? Map.of() : Map.of(CacheCopyRules.HIDDEN, hidden.getBytes(ISO_8859_1)),
         null);
   }
 
@@ -79,15 +79,15 @@ class RemovalListTest {
       Members reader = new TarReader(in, ArchiveSource.FILE, progress);
       for (ArchivedFile file = reader.next(); file != null; file = reader.next()) {
         hidden.put(
-            String.join("/", FileNames.of(file.name())),
-            List.copyOf(Caches.hiddenBy(file.xattrs())));
+            String.join("/", ArchivePaths.of(file.name())),
+            List.copyOf(CacheCopyRules.hiddenBy(file.xattrs())));
       }
     }
     return hidden;
   }
 
   private int mode(String name) throws IOException {
-    return FilesAt.stat(copy.resolve(name).toString()).mode() & 0777;
+    return AtSyscalls.stat(copy.resolve(name).toString()).mode() & 0777;
   }
 
   @Test
@@ -129,7 +129,7 @@ class RemovalListTest {
   @Test
   void theCopyShowsNobodyMoreThanTheCacheDid() throws IOException {
     Files.createDirectory(copy.resolve("own"));
-    FilesAt.setMode(FilesAt.AT_FDCWD, copy.resolve("own").toString(), 0755);
+    AtSyscalls.setMode(AtSyscalls.AT_FDCWD, copy.resolve("own").toString(), 0755);
 
     Progress progress =
         load(

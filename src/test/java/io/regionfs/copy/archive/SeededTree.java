@@ -1,10 +1,10 @@
 package io.regionfs.copy.archive;
 
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.NativeText;
 import io.regionfs.base.posix.PosixAcl;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -37,7 +37,7 @@ final class SeededTree {
    * @param version a later one has the same names, other bytes and later times
    */
   static void make(Path directory, long seed, int version) throws SystemCallException {
-    int root = FilesAt.openDirectory(NativeText.of(directory));
+    int root = AtSyscalls.openDirectory(RawNames.of(directory));
     try {
       new SeededTree(root, seed, version).make();
     } finally {
@@ -71,7 +71,7 @@ final class SeededTree {
     try (DeepPath at = DeepPath.of(root, path)) {
       switch (kind) {
         case 0 -> {
-          FilesAt.makeDirectory(at.directory(), at.path(), 0755);
+          AtSyscalls.makeDirectory(at.directory(), at.path(), 0755);
           directories.add(path);
         }
         case 1, 2, 3 -> {
@@ -90,36 +90,36 @@ final class SeededTree {
         }
         case 5 -> {
           try (DeepPath old = DeepPath.of(root, pick(files))) {
-            FilesAt.link(old.directory(), old.path(), at.directory(), at.path());
+            AtSyscalls.link(old.directory(), old.path(), at.directory(), at.path());
           }
           all.removeLast();
         }
-        case 6 -> FilesAt.makeSymlink(pick(NAMES), at.directory(), at.path());
-        case 7 -> FilesAt.makeSpecial(at.directory(), at.path(), FileStat.FIFO | 0600, 0, 0);
+        case 6 -> AtSyscalls.makeSymlink(pick(NAMES), at.directory(), at.path());
+        case 7 -> AtSyscalls.makeSpecial(at.directory(), at.path(), FileStat.FIFO | 0600, 0, 0);
         default ->
-            FilesAt.makeSpecial(at.directory(), at.path(), FileStat.BLOCK_DEVICE | 0600, 7, 300);
+            AtSyscalls.makeSpecial(at.directory(), at.path(), FileStat.BLOCK_DEVICE | 0600, 7, 300);
       }
     }
   }
 
   private void decorate(int parent, String name) throws SystemCallException {
-    FileStat stat = FilesAt.stat(parent, name);
-    FilesAt.setOwner(parent, name, names.nextInt(3) * 1000, names.nextInt(3) * 2000);
+    FileStat stat = AtSyscalls.stat(parent, name);
+    AtSyscalls.setOwner(parent, name, names.nextInt(3) * 1000, names.nextInt(3) * 2000);
     if (stat.type() != FileStat.SYMLINK) {
-      FilesAt.setMode(parent, name, names.nextInt(010000));
+      AtSyscalls.setMode(parent, name, names.nextInt(010000));
       if (names.nextInt(3) == 0) {
         String acl = "user::rw-,user:77:r-x,group::r--,mask::rw-,other::--x";
-        FilesAt.setXattr(parent, name, PosixAcl.ACCESS, AclText.parse(acl));
+        AtSyscalls.setXattr(parent, name, PosixAcl.ACCESS, AclText.parse(acl));
       }
     }
     if (stat.isDirectory() && names.nextInt(3) == 0) {
       String acl = "user::rwx,group::r-x,group:88:rwx,mask::rwx,other::r-x";
-      FilesAt.setXattr(parent, name, PosixAcl.DEFAULT, AclText.parse(acl));
+      AtSyscalls.setXattr(parent, name, PosixAcl.DEFAULT, AclText.parse(acl));
     }
     if ((stat.isFile() || stat.isDirectory()) && names.nextBoolean()) {
-      FilesAt.setXattr(parent, name, "user.odd=\u00ff%", new byte[] {0, -1, (byte) version});
+      AtSyscalls.setXattr(parent, name, "user.odd=\u00ff%", new byte[] {0, -1, (byte) version});
     }
     long seconds = version * 1_000_000L + names.nextInt(1000);
-    FilesAt.setTimes(parent, name, null, Instant.ofEpochSecond(seconds, names.nextInt(1 << 29)));
+    AtSyscalls.setTimes(parent, name, null, Instant.ofEpochSecond(seconds, names.nextInt(1 << 29)));
   }
 }

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 @Tag("slow")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-class BucketTargetTest extends TargetContract {
+class BucketTargetTest extends PersistTargetContract {
   private @Nullable S3Server server;
   private int targets;
 
@@ -39,7 +39,7 @@ class BucketTargetTest extends TargetContract {
   }
 
   @Override
-  Target newTarget() throws IOException {
+  PersistTarget newTarget() throws IOException {
     targets++;
     return new BucketTarget(bucket(), false, warning -> fail(warning));
   }

@@ -2,7 +2,7 @@ package io.regionfs.copy.persist;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.copy.archive.ArchiveSource;
 import io.regionfs.copy.archive.Progress;
 import io.regionfs.copy.archive.TreeLoader;
@@ -37,14 +37,14 @@ class ChangeTimesTest extends PersistFixture {
     Instant time = Instant.parse("2020-01-01T00:00:00Z");
     for (String name : oldestFirst) {
       time = time.plusSeconds(1);
-      FilesAt.setTimes(FilesAt.AT_FDCWD, tree.resolve(name).toString(), null, time);
+      AtSyscalls.setTimes(AtSyscalls.AT_FDCWD, tree.resolve(name).toString(), null, time);
     }
   }
 
   private void requireOrder(Path loaded) throws IOException {
     List<Instant> changed = new ArrayList<>();
     for (String name : oldestFirst) {
-      changed.add(FilesAt.stat(FilesAt.AT_FDCWD, loaded.resolve(name).toString()).changed());
+      changed.add(AtSyscalls.stat(AtSyscalls.AT_FDCWD, loaded.resolve(name).toString()).changed());
     }
     assertThat(changed).as("seed %d: %s", seed, oldestFirst).isSorted().doesNotHaveDuplicates();
   }

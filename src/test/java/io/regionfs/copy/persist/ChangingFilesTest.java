@@ -75,7 +75,7 @@ class ChangingFilesTest extends PersistFixture {
     MappedRows database = new MappedRows(tree.resolve("metrics"));
     database.setHeader(header.getBytes(ISO_8859_1));
     write("step-1", 2 << 20);
-    Target busy = new SteppedTarget(target, any -> database.add());
+    PersistTarget busy = new SteppedTarget(target, any -> database.add());
     var output = new Schedule.Output(report -> {}, warning -> {}, "--exclude");
     try (Schedule schedule = new Schedule(tree, busy, keeping(1), output)) {
       assertThatThrownBy(schedule::once)
@@ -98,7 +98,7 @@ class ChangingFilesTest extends PersistFixture {
       buffers.add(new MappedRows(tree.resolve("buffer-" + rank)));
     }
     write("step-1", 2 << 20);
-    Target busy = new SteppedTarget(target, any -> buffers.forEach(MappedRows::add));
+    PersistTarget busy = new SteppedTarget(target, any -> buffers.forEach(MappedRows::add));
     ScheduledExecutorService ranks = Executors.newSingleThreadScheduledExecutor();
     var _ = ranks.scheduleAtFixedRate(() -> buffers.forEach(MappedRows::add), 0, 50, MILLISECONDS);
     try {
@@ -114,7 +114,7 @@ class ChangingFilesTest extends PersistFixture {
     persist();
     write("step-1", 2 << 20);
     buffer.add();
-    Target busy =
+    PersistTarget busy =
         new SteppedTarget(
             target,
             moment -> {

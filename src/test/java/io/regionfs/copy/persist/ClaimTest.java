@@ -24,16 +24,16 @@ class ClaimTest extends PersistFixture {
       same.requireFree(any -> {});
     }
     // An objection may cross the leaving of its newcomer.
-    assertThat(target.list(Keys.PLANS).keySet()).allMatch(key -> key.endsWith(".refused"));
+    assertThat(target.list(TargetKeys.PLANS).keySet()).allMatch(key -> key.endsWith(".refused"));
   }
 
   @Test
   void aWriterThatWasTakenForDeadClaimsAgain() throws Exception {
     target = new HeapTarget();
     try (Claim stalled = new Claim(target, tree, SHORT)) {
-      target.create(Keys.PLANS + "other", new byte[0]);
+      target.create(TargetKeys.PLANS + "other", new byte[0]);
       stalled.hold();
-      Polling.await("its key", () -> target.list(Keys.PLANS).toString().contains("writer-"));
+      Polling.await("its key", () -> target.list(TargetKeys.PLANS).toString().contains("writer-"));
     }
   }
 
@@ -41,9 +41,9 @@ class ClaimTest extends PersistFixture {
   void aDeadWriterBlocksNobody() throws Exception {
     new Claim(target, tree, SHORT).announce();
     try (Claim next = new Claim(target, top, SHORT)) {
-      assertThat(target.list(Keys.PLANS)).hasSize(1);
+      assertThat(target.list(TargetKeys.PLANS)).hasSize(1);
       next.requireFree(any -> {});
     }
-    assertThat(target.list(Keys.PLANS)).isEmpty();
+    assertThat(target.list(TargetKeys.PLANS)).isEmpty();
   }
 }

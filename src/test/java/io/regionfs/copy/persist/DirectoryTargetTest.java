@@ -10,7 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.attribute.PosixFilePermissions;
 import org.junit.jupiter.api.Test;
 
-class DirectoryTargetTest extends TargetContract {
+class DirectoryTargetTest extends PersistTargetContract {
   @Test
   void eachGenerationIsAWholeTreeForCp() throws IOException {
     write("step.tmp/a", LARGE);
@@ -26,10 +26,10 @@ class DirectoryTargetTest extends TargetContract {
 
   @Test
   void theHalfWrittenManifestOfAKilledPassIsPruned() throws IOException {
-    String half = Keys.manifest(1) + ".regionfs-" + Keys.random();
+    String half = TargetKeys.manifest(1) + ".regionfs-" + TargetKeys.random();
     target.create(half, new byte[1]);
     persist();
-    assertThat(target.list(Keys.MANIFESTS)).containsOnlyKeys(Keys.manifest(1));
+    assertThat(target.list(TargetKeys.MANIFESTS)).containsOnlyKeys(TargetKeys.manifest(1));
   }
 
   @Test

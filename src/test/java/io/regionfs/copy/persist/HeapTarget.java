@@ -11,7 +11,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 
 /** A target without the cost of fsync. */
-final class HeapTarget implements Target {
+final class HeapTarget implements PersistTarget {
   private final Map<String, byte[]> contents = new ConcurrentHashMap<>();
 
   @Override

@@ -3,7 +3,7 @@ package io.regionfs.copy.persist;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,7 +18,7 @@ class ManifestFormatTest extends PersistFixture {
       Path.of("src/test/resources/io/regionfs/copy/persist/version-1");
 
   @Override
-  Target newTarget() throws IOException {
+  PersistTarget newTarget() throws IOException {
     try (Stream<Path> all = Files.walk(SAMPLE)) {
       for (Path file : all.toList()) {
         Files.copy(file, top.resolve("target").resolve(SAMPLE.relativize(file)));
@@ -37,7 +37,7 @@ class ManifestFormatTest extends PersistFixture {
     assertThat(Files.getLastModifiedTime(tree.resolve("twin")))
         .hasToString("2026-01-02T03:04:05.123456789Z");
     assertThat(tree.resolve("hole")).hasBinaryContent(new byte[16]);
-    assertThat(FilesAt.stat(tree + "/caf\351").size()).isEqualTo(7);
+    assertThat(AtSyscalls.stat(tree + "/caf\351").size()).isEqualTo(7);
     write("next", 3);
     persist(tree, target, keeping(1));
     assertThat(sent.bytes()).isEqualTo(3);
@@ -46,13 +46,13 @@ class ManifestFormatTest extends PersistFixture {
 
   @Test
   void version1IsWrittenAsItWas() throws IOException {
-    byte[] bytes = target.read(Keys.manifest(1)).orElseThrow();
+    byte[] bytes = target.read(TargetKeys.manifest(1)).orElseThrow();
     assertThat(ManifestFormat.write(ManifestFormat.read(bytes))).isEqualTo(bytes);
   }
 
   @Test
   void everyCutAndEveryChangedByteIsFound() throws IOException {
-    byte[] bytes = target.read(Keys.manifest(1)).orElseThrow();
+    byte[] bytes = target.read(TargetKeys.manifest(1)).orElseThrow();
     for (int at = 0; at < bytes.length; at++) {
       assertThat(Generation.of(1, Arrays.copyOf(bytes, at)).manifest()).isEmpty();
       byte[] changed = bytes.clone();
@@ -69,7 +69,7 @@ class ManifestFormatTest extends PersistFixture {
 
   @Test
   void noKeyLeadsOutOfTheTarget() throws IOException {
-    Manifest sample = ManifestFormat.read(target.read(Keys.manifest(1)).orElseThrow());
+    Manifest sample = ManifestFormat.read(target.read(TargetKeys.manifest(1)).orElseThrow());
     Manifest.Entry file = sample.files().get(0);
     Manifest.Entry outside =
         new Manifest.Entry(file.file(), file.key() + "/../../../../x", 0, false);

@@ -2,8 +2,8 @@ package io.regionfs.copy.persist;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.base.posix.FileStat;
+import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.archive.ArchivedFile;
-import io.regionfs.copy.archive.FileNames;
 import io.regionfs.copy.archive.snapshot.FileStatus;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -49,7 +49,7 @@ final class ModelDirectory {
   private Node make(String name, int type) {
     if (!nodes.containsKey(name)) {
       if (!name.isEmpty()) {
-        touch(make(FileNames.parent(name), FileStat.DIRECTORY));
+        touch(make(ArchivePaths.parent(name), FileStat.DIRECTORY));
       }
       nodes.put(name, new Node());
       get(name).type = type;
@@ -85,16 +85,16 @@ final class ModelDirectory {
   }
 
   void remove(String name) {
-    if (nodes.keySet().removeIf(one -> FileNames.isIn(one, name))) {
-      touch(get(FileNames.parent(name)));
+    if (nodes.keySet().removeIf(one -> ArchivePaths.isIn(one, name))) {
+      touch(get(ArchivePaths.parent(name)));
     }
   }
 
   void rename(String from, String to) {
-    for (String name : Lists.only(nodes.keySet(), one -> FileNames.isIn(one, from))) {
+    for (String name : Lists.only(nodes.keySet(), one -> ArchivePaths.isIn(one, from))) {
       nodes.put(to + name.substring(from.length()), nodes.remove(name));
     }
-    touch(get(FileNames.parent(to)));
+    touch(get(ArchivePaths.parent(to)));
     get(to).changed = now;
   }
 
@@ -140,7 +140,14 @@ final class ModelDirectory {
     var contents = new Manifest.Contents(node.size, node.modified, node.save);
     var tear = node.isMapped ? tears.ofChanging(name) : tears.ofResting(contents);
     return new Manifest.Entry(
-        file, Keys.file(pass, name, 0), node.save, false, isLog, node.isOpen ? "" : "v", "", tear);
+        file,
+        TargetKeys.file(pass, name, 0),
+        node.save,
+        false,
+        isLog,
+        node.isOpen ? "" : "v",
+        "",
+        tear);
   }
 
   void load(List<Manifest.Entry> entries) {

@@ -1,6 +1,6 @@
 package io.regionfs.copy.persist;
 
-import io.regionfs.copy.archive.FileNames;
+import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.persist.ModelDirectory.Content;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -214,7 +214,7 @@ final class ModelJob {
       isSaving = false;
     });
     if (hasLateFile) {
-      String late = FileNames.parent(save.files.get(0)).replaceFirst("(?<=.)$", "/") + "ema";
+      String late = ArchivePaths.parent(save.files.get(0)).replaceFirst("(?<=.)$", "/") + "ema";
       idle(random.nextInt(16));
       actions.add(() -> directory.write(late, bytes / 2, true));
       actions.add(() -> directory.write(late, bytes, false).save = save.number);

@@ -1,8 +1,8 @@
 package io.regionfs.copy.persist;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.archive.Exclusions;
-import io.regionfs.copy.archive.FileNames;
 import io.regionfs.copy.archive.snapshot.Workers;
 import java.io.IOException;
 import java.time.Duration;
@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class ModelRuns {
   final ModelDirectory directory = new ModelDirectory();
-  final Target target = new HeapTarget();
+  final PersistTarget target = new HeapTarget();
   private final Map<String, Instant> lost = new HashMap<>();
   private final Set<String> blocked = new HashSet<>();
   private final QuietRule rule;
@@ -122,7 +122,7 @@ final class ModelRuns {
   }
 
   private boolean isBlocked(String name) {
-    return FileNames.upwards(name).anyMatch(blocked::contains);
+    return ArchivePaths.upwards(name).anyMatch(blocked::contains);
   }
 
   private Optional<Manifest.Entry> stored(String name) {
@@ -151,7 +151,7 @@ final class ModelRuns {
       return Optional.empty();
     }
     long number = newest == null ? 1 : newest.generation() + 1;
-    String pass = Keys.newPass(number);
+    String pass = TargetKeys.newPass(number);
     tears.continueFrom(Objects.requireNonNullElse(newest, Manifest.NONE), "");
     Set<String> logs = assessor.activity.logs();
     List<Manifest.Entry> entries =
@@ -177,14 +177,14 @@ final class ModelRuns {
     if (newest != null
         && files(entries).equals(files(newest.entries()))
         && !header.settles(newest)) {
-      new History(target).raise(newest, state.stability());
+      new ResumabilityHistory(target).raise(newest, state.stability());
     } else {
       newest = new Manifest(header, entries);
       target.create(newest.key(), ManifestFormat.write(newest));
     }
-    assessor.continueFrom(newest, new History(target));
+    assessor.continueFrom(newest, new ResumabilityHistory(target));
     new Pruner(target, workers).prune(newest, 1);
-    awaitsQuiet = !new History(target).stabilityOf(newest).isWhole();
+    awaitsQuiet = !new ResumabilityHistory(target).stabilityOf(newest).isWhole();
     return Optional.of(newest);
   }
 
@@ -194,7 +194,7 @@ final class ModelRuns {
     busy.addAll(Lists.only(directory.nodes.keySet(), name -> directory.get(name).isMapped));
     for (String name : busy) {
       var _ = verdict();
-      Activity.Seen file = Objects.requireNonNull(assessor.activity.seen.get(name));
+      DirectoryActivity.Seen file = Objects.requireNonNull(assessor.activity.seen.get(name));
       file.isLog = file.looksLikeLog();
     }
   }

@@ -3,8 +3,8 @@ package io.regionfs.copy.persist;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.base.posix.FilesAt;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.AtSyscalls;
+import io.regionfs.base.posix.RawNames;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -20,17 +20,17 @@ import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
     named = "regionfs.nfs",
     matches = ".+",
     disabledReason = "scripts/test --nfs runs it")
-class NfsTargetTest extends TargetContract {
-  private final String name = Keys.random();
-  private final Target first = new DirectoryTarget(on("first", name));
-  private final Target second = new DirectoryTarget(on("second", name));
+class NfsTargetTest extends PersistTargetContract {
+  private final String name = TargetKeys.random();
+  private final PersistTarget first = new DirectoryTarget(on("first", name));
+  private final PersistTarget second = new DirectoryTarget(on("second", name));
 
   private static Path on(String mount, String name) {
     return Path.of(System.getProperty("regionfs.nfs"), mount, name);
   }
 
   @Override
-  Target newTarget() {
+  PersistTarget newTarget() {
     return new TwoClients(first, second);
   }
 
@@ -49,7 +49,7 @@ class NfsTargetTest extends TargetContract {
         Claim newcomer = new Claim(second, top, Claim.PATIENCE)) {
       running.announce();
       running.hold();
-      assertThat(first.list(Keys.PLANS)).as("which the client now caches").hasSize(1);
+      assertThat(first.list(TargetKeys.PLANS)).as("which the client now caches").hasSize(1);
       assertThatThrownBy(() -> newcomer.requireFree(any -> {})).hasMessageContaining("another job");
     }
   }
@@ -57,8 +57,8 @@ class NfsTargetTest extends TargetContract {
   @Test
   void checkpointsAreImportedFromAFilesystemWithoutAttributes() throws IOException {
     tree = Files.createDirectory(on("first", name + "-old"));
-    int directory = FilesAt.openDirectory(NativeText.of(tree));
-    assertThat(FilesAt.lacksXattr(directory, "user.any")).isTrue();
+    int directory = AtSyscalls.openDirectory(RawNames.of(tree));
+    assertThat(AtSyscalls.lacksXattr(directory, "user.any")).isTrue();
     for (int size : List.of(LARGE, 2 * LARGE)) {
       write("step/shard", size);
       persist();
@@ -69,7 +69,7 @@ class NfsTargetTest extends TargetContract {
     assertThatThrownBy(this::persist).hasMessageContaining("neither written nor loaded");
   }
 
-  private record TwoClients(Target writer, Target reader) implements Target {
+  private record TwoClients(PersistTarget writer, PersistTarget reader) implements PersistTarget {
     @Override
     public Map<String, Long> list(String directory) throws IOException {
       return reader.list(directory);

@@ -26,7 +26,7 @@ class OtherStoresTest {
           server.endpoint(),
           () -> new AccessKeys("id", "secret", ""));
   private final List<String> warnings = new ArrayList<>();
-  private final Target target = new BucketTarget(bucket, false, warnings::add);
+  private final PersistTarget target = new BucketTarget(bucket, false, warnings::add);
 
   OtherStoresTest() throws IOException {}
 
@@ -49,7 +49,7 @@ class OtherStoresTest {
         .hasMessageContainingAll("If-None-Match", "--single-writer");
     assertThat(server.objects).isEmpty();
 
-    Target vouched = new BucketTarget(bucket, true, warnings::add);
+    PersistTarget vouched = new BucketTarget(bucket, true, warnings::add);
     assertThat(vouched.create("key", new byte[1])).isTrue();
     assertThat(vouched.create("key", new byte[2])).isFalse();
     assertThat(server.objects.get("key")).hasSize(1);

@@ -28,7 +28,7 @@ class OwnDirectoriesTest extends PersistFixture {
     write(host + Mailbox.PRESENCE, 0);
     write(host + Mailbox.CALL, 0);
     for (String kind : List.of(Mailbox.ORDER, Mailbox.BEAT, Mailbox.ANSWER + ".new")) {
-      write(host + "." + Keys.random() + kind, 10);
+      write(host + "." + TargetKeys.random() + kind, 10);
     }
     assertThat(persist().manifest().entries())
         .map(Manifest.Entry::name)

@@ -31,12 +31,12 @@ abstract class PersistFixture {
   final Random random = new Random(seed);
   @TempDir Path top;
   Path tree;
-  Target target;
+  PersistTarget target;
 
   /** By the last {@link #persist}. */
   Progress sent;
 
-  Target newTarget() throws IOException {
+  PersistTarget newTarget() throws IOException {
     return new DirectoryTarget(top.resolve("target"));
   }
 
@@ -65,7 +65,8 @@ abstract class PersistFixture {
     return persist(tree, target, keeping(2));
   }
 
-  Persister.Outcome persist(Path from, Target to, Persister.Options options) throws IOException {
+  Persister.Outcome persist(Path from, PersistTarget to, Persister.Options options)
+      throws IOException {
     sent = new Progress();
     try (Persister persister = new Persister(from, to, options)) {
       return persister.persist(sent);
@@ -125,9 +126,11 @@ abstract class PersistFixture {
           .files()
           .forEach(file -> needed.add(file.key()));
     }
-    assertThat(target.list(Keys.FILES)).containsOnlyKeys(needed);
-    assertThat(target.list(Keys.PLANS).keySet())
+    assertThat(target.list(TargetKeys.FILES)).containsOnlyKeys(needed);
+    assertThat(target.list(TargetKeys.PLANS).keySet())
         .hasSameElementsAs(
-            needed.stream().map(key -> Keys.PLANS + Keys.passOf(key).orElseThrow()).toList());
+            needed.stream()
+                .map(key -> TargetKeys.PLANS + TargetKeys.passOf(key).orElseThrow())
+                .toList());
   }
 }

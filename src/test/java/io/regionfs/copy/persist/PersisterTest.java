@@ -144,12 +144,13 @@ class PersisterTest extends PersistFixture {
                   throw new IOException("killed");
                 }))
         .hasMessage("killed");
-    int room = target.list(Keys.FILES).size();
-    Target small =
+    int room = target.list(TargetKeys.FILES).size();
+    PersistTarget small =
         new SteppedTarget(
             target,
             moment -> {
-              if (moment.startsWith("within write") && target.list(Keys.FILES).size() > room) {
+              if (moment.startsWith("within write")
+                  && target.list(TargetKeys.FILES).size() > room) {
                 throw new IOException("No space left on device");
               }
             });
@@ -179,11 +180,11 @@ class PersisterTest extends PersistFixture {
   void aCheckpointThatIsAlwaysOverwrittenFailsWithItsNameUntilItIsExcluded() throws IOException {
     write("a/table.db", 17 << 20);
     write("shard", 10);
-    Target busy = new SteppedTarget(target, any -> storeWithoutTrace("a/table.db"));
+    PersistTarget busy = new SteppedTarget(target, any -> storeWithoutTrace("a/table.db"));
     assertThatThrownBy(() -> persist(tree, busy, keeping(1)))
         .hasMessageStartingWith("a/table.db was overwritten");
     assertThat(sent.files()).as("the shard is sent once").isOne();
-    assertThat(target.list(Keys.FILES)).hasSize(2);
+    assertThat(target.list(TargetKeys.FILES)).hasSize(2);
     assertThat(Generation.numbers(target)).isEmpty();
     persist(
         tree,

@@ -2,7 +2,7 @@ package io.regionfs.copy.persist;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.copy.archive.FileNames;
+import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.archive.snapshot.Workers;
 import io.regionfs.copy.persist.ModelDirectory.Content;
 import io.regionfs.copy.persist.ModelJob.Layout;
@@ -231,7 +231,7 @@ class PlainDirectoryComparisonTest {
         assertThat(leftOut)
             .as("one directory without a marker: %s", story)
             .allMatch(name ->
-                FileNames.isIn(name, directory)
+                ArchivePaths.isIn(name, directory)
                     && !name.endsWith(layout.marker.replaceFirst(".*/", "/")));
       }
     }

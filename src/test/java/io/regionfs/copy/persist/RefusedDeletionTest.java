@@ -9,9 +9,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class RefusedDeletionTest extends PersistFixture {
   @ParameterizedTest
-  @ValueSource(strings = {Keys.MANIFESTS, Keys.FILES})
+  @ValueSource(strings = {TargetKeys.MANIFESTS, TargetKeys.FILES})
   void onlyItsOwnGenerationStays(String directory) throws IOException {
-    Target refusing =
+    PersistTarget refusing =
         new SteppedTarget(
             target,
             moment -> {
@@ -24,6 +24,6 @@ class RefusedDeletionTest extends PersistFixture {
       assertThat(persist(tree, refusing, keeping(1)).pruningFailure().isPresent())
           .isEqualTo(generation > 1);
     }
-    assertThat(target.list(Keys.FILES).values()).containsExactlyInAnyOrder(1L, 6L);
+    assertThat(target.list(TargetKeys.FILES).values()).containsExactlyInAnyOrder(1L, 6L);
   }
 }

@@ -1,6 +1,6 @@
 package io.regionfs.copy.persist;
 
-import io.regionfs.copy.archive.Audience;
+import io.regionfs.copy.archive.EffectiveAccess;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.Map;
@@ -8,14 +8,14 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 
 /** Lets a test act, or fail, before and after each change of a target. */
-record SteppedTarget(Target real, Step step) implements Target {
+record SteppedTarget(PersistTarget real, Step step) implements PersistTarget {
   /** Gets words such as "before write KEY" and "after create KEY", one call at a time. */
   interface Step {
     void at(String moment) throws IOException;
   }
 
   /** Acts at the first moment that matches the regular expression. */
-  static SteppedTarget once(Target real, String moments, Step action) {
+  static SteppedTarget once(PersistTarget real, String moments, Step action) {
     AtomicBoolean done = new AtomicBoolean();
     return new SteppedTarget(
         real,
@@ -78,7 +78,7 @@ record SteppedTarget(Target real, Step step) implements Target {
   }
 
   @Override
-  public void setAccess(String key, Audience source) throws IOException {
+  public void setAccess(String key, EffectiveAccess source) throws IOException {
     real.setAccess(key, source);
   }
 

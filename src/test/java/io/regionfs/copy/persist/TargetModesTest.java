@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.regionfs.base.posix.LibC;
-import io.regionfs.copy.archive.FileNames;
+import io.regionfs.copy.archive.ArchivePaths;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -34,7 +34,7 @@ class TargetModesTest extends PersistFixture {
     Path file = start.resolve(name);
     int bits = (int) Files.getAttribute(file, "unix:gid") == gid ? mode(file) >> 3 : mode(file);
     return (bits & permission) != 0
-        && (name.isEmpty() || may(gid, SEARCH, start, FileNames.parent(name)));
+        && (name.isEmpty() || may(gid, SEARCH, start, ArchivePaths.parent(name)));
   }
 
   @Test
@@ -64,8 +64,9 @@ class TargetModesTest extends PersistFixture {
     String pass = manifest.header().pass();
     for (Manifest.Entry entry : manifest.entries()) {
       if (!may(gid, READ, tree, entry.name())) {
-        String copy = entry.file().isFile() ? entry.key() : Keys.FILES + pass + "/" + entry.name();
-        for (String key : List.of(copy, manifest.key(), Keys.PLANS + pass)) {
+        String copy =
+            entry.file().isFile() ? entry.key() : TargetKeys.FILES + pass + "/" + entry.name();
+        for (String key : List.of(copy, manifest.key(), TargetKeys.PLANS + pass)) {
           assertThat(may(gid, READ, top.resolve("target").resolve(key), ""))
               .as("seed %d: group %d reads %s", seed, gid, key)
               .isFalse();
@@ -77,13 +78,13 @@ class TargetModesTest extends PersistFixture {
   @Test
   void oneChmodSharesWhatIsPublicAndExistingDirectoriesKeepTheirModes() throws IOException {
     Path saved = top.resolve("target");
-    chmod(Files.createDirectories(saved.resolve(Keys.FILES)), 0751);
+    chmod(Files.createDirectories(saved.resolve(TargetKeys.FILES)), 0751);
     chmod(saved, 0710);
     write("step/shard", 10);
     Manifest manifest = persist().manifest();
 
     assertThat(mode(saved)).isEqualTo(0710);
-    assertThat(mode(saved.resolve(Keys.FILES))).isEqualTo(0751);
+    assertThat(mode(saved.resolve(TargetKeys.FILES))).isEqualTo(0751);
     Path copy = saved.resolve(manifest.directory().orElseThrow());
     for (String name : List.of("", "step", "step/shard")) {
       assertThat(mode(copy.resolve(name))).isEqualTo(mode(tree.resolve(name)));

@@ -32,7 +32,7 @@ class VersionedFilesTest extends PersistFixture {
 
   private void writeOn(String host, String name, int size) throws IOException {
     write(name, size);
-    set(name, "version", Keys.random());
+    set(name, "version", TargetKeys.random());
     set(name, "home", host);
   }
 
@@ -91,12 +91,12 @@ class VersionedFilesTest extends PersistFixture {
   }
 
   /** Persists a shard of each of two hosts. Returns the files that this host has sent. */
-  private List<String> persistBeside(Target ofCopier) throws Exception {
+  private List<String> persistBeside(PersistTarget ofCopier) throws Exception {
     set("", "hosts", "here 999999999 a\nthere 999999999 b");
     writeOn("a", "shard-a", SHARD);
     writeOn("b", "shard-b", SHARD);
     List<String> own = new ArrayList<>();
-    Target watched =
+    PersistTarget watched =
         new SteppedTarget(
             target,
             moment -> {
@@ -133,7 +133,7 @@ class VersionedFilesTest extends PersistFixture {
   @ParameterizedTest
   @ValueSource(strings = {"before write.*", "within write.*", "after write.*"})
   void theResultIsTheSameIfItFails(String moment) throws Exception {
-    Target failing =
+    PersistTarget failing =
         SteppedTarget.once(
             target,
             moment,
@@ -157,7 +157,7 @@ class VersionedFilesTest extends PersistFixture {
     writeOn("b", "shard-b", SHARD);
     AtomicBoolean hasBegun = new AtomicBoolean();
     AtomicBoolean mayArrive = new AtomicBoolean();
-    Target ofCopier =
+    PersistTarget ofCopier =
         new SteppedTarget(
             target,
             moment -> {
@@ -171,7 +171,7 @@ class VersionedFilesTest extends PersistFixture {
     try (Copier copier = new Copier(tree, ofCopier, "b")) {
       copier.poll();
       Mailbox box = Mailbox.find(tree, target).orElseThrow();
-      Target full =
+      PersistTarget full =
           SteppedTarget.once(
               target,
               "before write.*",
@@ -179,7 +179,7 @@ class VersionedFilesTest extends PersistFixture {
                 Polling.await("the copier has begun", hasBegun::get);
                 throw new IOException("No space left on device");
               });
-      Target pruned =
+      PersistTarget pruned =
           SteppedTarget.once(
               full,
               arrival,
@@ -200,7 +200,7 @@ class VersionedFilesTest extends PersistFixture {
           });
       assertThatThrownBy(pass::get).hasMessageContaining("No space left");
     }
-    assertThat(target.list(Keys.FILES)).isEmpty();
+    assertThat(target.list(TargetKeys.FILES)).isEmpty();
   }
 
   @Test

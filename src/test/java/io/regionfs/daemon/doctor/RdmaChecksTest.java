@@ -3,7 +3,7 @@ package io.regionfs.daemon.doctor;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.daemon.doctor.Finding.Verdict;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.DeviceLimits;
 import io.regionfs.net.verbs.device.FakeHost;
 import java.io.IOException;
@@ -40,7 +40,7 @@ class RdmaChecksTest {
 
   private static DeviceLimits limits(String name) {
     return new DeviceLimits(
-        name, 1, "iWARP", Atomics.NONE, 1000, 1 << 30, 1024, 4096, 16, 80, 4096, false);
+        name, 1, "iWARP", AtomicCapability.NONE, 1000, 1 << 30, 1024, 4096, 16, 80, 4096, false);
   }
 
   private List<Finding> examine() {

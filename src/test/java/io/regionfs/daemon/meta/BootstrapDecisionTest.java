@@ -3,7 +3,7 @@ package io.regionfs.daemon.meta;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.client.Addresses;
-import io.regionfs.daemon.state.ReplicaIdentity;
+import io.regionfs.daemon.state.MetaReplicaIdentity;
 import io.regionfs.proto.AdministrationReply;
 import java.util.List;
 import java.util.Map;
@@ -11,21 +11,22 @@ import java.util.Objects;
 import org.junit.jupiter.api.Test;
 
 class BootstrapDecisionTest {
-  private static final ReplicaAddresses PEERS =
-      ReplicaAddresses.parse(List.of("1=127.0.0.1:7000", "2=127.0.0.1:7002", "3=127.0.0.1:7004"));
+  private static final MetaReplicaAddresses PEERS =
+      MetaReplicaAddresses.parse(
+          List.of("1=127.0.0.1:7000", "2=127.0.0.1:7002", "3=127.0.0.1:7004"));
   private static final String CLUSTER = "c1";
   private static final long DISK = 77;
 
-  private static ReplicaIdentity fresh(int id) {
+  private static MetaReplicaIdentity fresh(int id) {
     String address = Addresses.text(Objects.requireNonNull(PEERS.addresses().get(id)));
-    return new ReplicaIdentity(id, address, DISK, "", List.of());
+    return new MetaReplicaIdentity(id, address, DISK, "", List.of());
   }
 
   private static BootstrapDecision introduction(int id) {
     return new BootstrapDecision(fresh(id), PEERS, false, false);
   }
 
-  private static ReplicaIdentity member(BootstrapDecision.Conclusion conclusion) {
+  private static MetaReplicaIdentity member(BootstrapDecision.Conclusion conclusion) {
     return Objects.requireNonNull(conclusion.member(), conclusion.toString());
   }
 
@@ -47,7 +48,7 @@ class BootstrapDecisionTest {
     assertThat(first.conclude(Map.of(), false).waits()).contains("2 at 127.0.0.1:7002", "3 at ");
     assertThat(first.conclude(Map.of(2, unfounded(2)), false).waits())
         .contains("3 at 127.0.0.1:7004");
-    ReplicaIdentity founder =
+    MetaReplicaIdentity founder =
         member(first.conclude(Map.of(2, unfounded(2), 3, unfounded(3)), false));
     assertThat(founder.clusterId()).isNotEmpty();
     assertThat(founder.voters()).hasSize(3);
@@ -58,7 +59,7 @@ class BootstrapDecisionTest {
   @Test
   void theOthersFollowTheFounder() {
     AdministrationReply founder = member(1).build();
-    ReplicaIdentity second = member(introduction(2).conclude(Map.of(1, founder), false));
+    MetaReplicaIdentity second = member(introduction(2).conclude(Map.of(1, founder), false));
     assertThat(second.clusterId()).isEqualTo(CLUSTER);
     assertThat(second.voters()).hasSize(3);
   }
@@ -85,7 +86,7 @@ class BootstrapDecisionTest {
     BootstrapDecision wiped = new BootstrapDecision(fresh(2), PEERS, false, true);
     AdministrationReply knows = leader(1).toBuilder().setKnownDisk(5).build();
     for (boolean greeted : new boolean[] {false, true}) {
-      ReplicaIdentity successor = member(wiped.conclude(Map.of(1, knows), greeted));
+      MetaReplicaIdentity successor = member(wiped.conclude(Map.of(1, knows), greeted));
       assertThat(successor.id()).isEqualTo(1002);
       assertThat(successor.voters()).as("it waits to be added").isEmpty();
       assertThat(
@@ -126,8 +127,9 @@ class BootstrapDecisionTest {
 
   @Test
   void otherListsAreNoticed() {
-    ReplicaAddresses others =
-        ReplicaAddresses.parse(List.of("1=127.0.0.1:7000", "2=127.0.0.1:7002", "3=127.0.0.1:9"));
+    MetaReplicaAddresses others =
+        MetaReplicaAddresses.parse(
+            List.of("1=127.0.0.1:7000", "2=127.0.0.1:7002", "3=127.0.0.1:9"));
     AdministrationReply wrong =
         AdministrationReply.newBuilder().setId(1).addAllVoters(others.messages()).build();
     assertThat(introduction(2).conclude(Map.of(1, wrong), false).refusal())
@@ -138,7 +140,8 @@ class BootstrapDecisionTest {
         AdministrationReply.newBuilder(leader(1))
             .clearVoters()
             .addAllVoters(
-                ReplicaAddresses.parse(List.of("1=127.0.0.1:7000", "2=127.0.0.1:11")).messages())
+                MetaReplicaAddresses.parse(List.of("1=127.0.0.1:7000", "2=127.0.0.1:11"))
+                    .messages())
             .build();
     assertThat(introduction(2).conclude(Map.of(1, moved), false).refusal())
         .contains("knows replica 2 at 127.0.0.1:11");
@@ -151,9 +154,9 @@ class BootstrapDecisionTest {
     AdministrationReply without =
         leader(1).toBuilder()
             .clearVoters()
-            .addAllVoters(ReplicaAddresses.parse(List.of("1=127.0.0.1:7000")).messages())
+            .addAllVoters(MetaReplicaAddresses.parse(List.of("1=127.0.0.1:7000")).messages())
             .build();
-    ReplicaIdentity joined = member(joins.conclude(Map.of(1, without), false));
+    MetaReplicaIdentity joined = member(joins.conclude(Map.of(1, without), false));
     assertThat(joined.clusterId()).isEqualTo(CLUSTER);
     assertThat(joined.voters()).isEmpty();
   }

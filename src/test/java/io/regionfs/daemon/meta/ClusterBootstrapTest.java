@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.client.Addresses;
-import io.regionfs.daemon.admin.ReplicaCalls;
-import io.regionfs.daemon.state.Directories;
-import io.regionfs.daemon.state.ReplicaIdentity;
+import io.regionfs.daemon.admin.MetaReplicaClient;
+import io.regionfs.daemon.state.DefaultDirectories;
+import io.regionfs.daemon.state.MetaReplicaIdentity;
 import io.regionfs.metadata.ClusterVersion;
 import io.regionfs.net.rpc.RpcClient;
 import io.regionfs.net.rpc.local.LocalTransport;
@@ -31,8 +31,9 @@ import org.junit.jupiter.api.io.TempDir;
 @SuppressWarnings("MustBeClosedChecker") // the transport closes its clients and servers
 class ClusterBootstrapTest {
   private static final Duration PATIENCE = Duration.ofSeconds(20);
-  private static final ReplicaAddresses PEERS =
-      ReplicaAddresses.parse(List.of("1=127.0.0.1:7000", "2=127.0.0.1:7002", "3=127.0.0.1:7004"));
+  private static final MetaReplicaAddresses PEERS =
+      MetaReplicaAddresses.parse(
+          List.of("1=127.0.0.1:7000", "2=127.0.0.1:7002", "3=127.0.0.1:7004"));
 
   private final LocalTransport transport = new LocalTransport();
 
@@ -48,9 +49,11 @@ class ClusterBootstrapTest {
   }
 
   private ClusterBootstrap start(int id) throws Exception {
-    ReplicaIdentity identity =
-        ReplicaIdentity.in(
-            Directories.makePrivate(directory.resolve("r" + id)), id, Addresses.text(address(id)));
+    MetaReplicaIdentity identity =
+        MetaReplicaIdentity.in(
+            DefaultDirectories.makePrivate(directory.resolve("r" + id)),
+            id,
+            Addresses.text(address(id)));
     Map<Integer, RpcClient> others = new TreeMap<>();
     PEERS.addresses().forEach((other, where) -> others.put(other, transport.client(where)));
     others.remove(id);
@@ -75,9 +78,11 @@ class ClusterBootstrapTest {
       Reply reply = Reply.newBuilder().setAdministration(known.clone().setId(id)).build();
       transport.serve(address(id), (request, responder) -> responder.reply(reply));
     }
-    ReplicaAddresses list = ReplicaAddresses.parse(List.of("1=127.0.0.1:7000", "4=127.0.0.1:7006"));
-    ReplicaIdentity identity =
-        ReplicaIdentity.in(Directories.makePrivate(directory.resolve("r4")), 4, "127.0.0.1:7006");
+    MetaReplicaAddresses list =
+        MetaReplicaAddresses.parse(List.of("1=127.0.0.1:7000", "4=127.0.0.1:7006"));
+    MetaReplicaIdentity identity =
+        MetaReplicaIdentity.in(
+            DefaultDirectories.makePrivate(directory.resolve("r4")), 4, "127.0.0.1:7006");
     ClusterBootstrap joiner =
         new ClusterBootstrap(
             new BootstrapDecision(identity, list, true, false),
@@ -112,7 +117,7 @@ class ClusterBootstrapTest {
     ClusterBootstrap second = start(2);
     assertThat(second.attempt()).isNull();
     assertThat(second.state()).contains("replica 1 to found");
-    ReplicaIdentity founder = Objects.requireNonNull(first.attempt());
+    MetaReplicaIdentity founder = Objects.requireNonNull(first.attempt());
     assertThat(founder.voters()).containsExactly(PEERS.text().split(","));
   }
 
@@ -123,13 +128,14 @@ class ClusterBootstrapTest {
     RpcClient client = transport.client(address(1));
     Reply status =
         client.call(
-            ReplicaCalls.request(Administration.newBuilder().setStatus(Ping.getDefaultInstance())),
+            MetaReplicaClient.request(
+                Administration.newBuilder().setStatus(Ping.getDefaultInstance())),
             PATIENCE);
     assertThat(status.getAdministration().getId()).isEqualTo(1);
     assertThat(status.getAdministration().getTrouble()).startsWith("waits for");
     Reply query =
         client.call(
-            ReplicaCalls.envelope(5)
+            MetaReplicaClient.envelope(5)
                 .setQuery(Query.newBuilder().setSpace(Ping.getDefaultInstance()))
                 .build(),
             PATIENCE);
@@ -138,32 +144,32 @@ class ClusterBootstrapTest {
 
   @Test
   void anIdentityStaysOnItsDisk() throws Exception {
-    Path state = Directories.makePrivate(directory.resolve("state"));
-    ReplicaIdentity identity = ReplicaIdentity.in(state, 2, "127.0.0.1:7002");
-    assertThat(ReplicaIdentity.in(state, 2, "127.0.0.1:7002")).isEqualTo(identity);
+    Path state = DefaultDirectories.makePrivate(directory.resolve("state"));
+    MetaReplicaIdentity identity = MetaReplicaIdentity.in(state, 2, "127.0.0.1:7002");
+    assertThat(MetaReplicaIdentity.in(state, 2, "127.0.0.1:7002")).isEqualTo(identity);
     List<String> voters = List.of("1=127.0.0.1:7000", "2=127.0.0.1:7002");
     identity.in("cluster", voters).keepWithLog(state);
-    ReplicaIdentity member = ReplicaIdentity.in(state, 2, "127.0.0.1:7002");
+    MetaReplicaIdentity member = MetaReplicaIdentity.in(state, 2, "127.0.0.1:7002");
     assertThat(member.clusterId()).isEqualTo("cluster");
     assertThat(member.voters()).containsExactlyElementsOf(voters);
     assertThat(member.disk()).isEqualTo(identity.disk());
-    assertThatThrownBy(() -> ReplicaIdentity.in(state, 3, "127.0.0.1:7002"))
+    assertThatThrownBy(() -> MetaReplicaIdentity.in(state, 3, "127.0.0.1:7002"))
         .hasMessageContainingAll("belongs to replica 2", "--id 3");
     Path file = state.resolve("replica.properties");
     String good = Files.readString(file);
     for (String bad :
         List.of("id=two", "id=2\ndisk=7\naddress=127.0.0.1\ncluster=1?2", "id=\\u1")) {
       Files.writeString(file, bad);
-      assertThatThrownBy(() -> ReplicaIdentity.in(state, 2, "127.0.0.1:7002"))
+      assertThatThrownBy(() -> MetaReplicaIdentity.in(state, 2, "127.0.0.1:7002"))
           .hasMessageContainingAll(file + " is damaged", "meta remove");
     }
     Files.writeString(file, good);
     Files.delete(state.resolve("log/replica"));
-    assertThatThrownBy(() -> ReplicaIdentity.in(state, 2, "127.0.0.1:7002"))
+    assertThatThrownBy(() -> MetaReplicaIdentity.in(state, 2, "127.0.0.1:7002"))
         .hasMessageContainingAll(state.resolve("log").toString(), "is missing");
     Files.writeString(state.resolve("log/vote"), "");
     Files.delete(file);
-    assertThatThrownBy(() -> ReplicaIdentity.in(state, 2, "127.0.0.1:7002"))
+    assertThatThrownBy(() -> MetaReplicaIdentity.in(state, 2, "127.0.0.1:7002"))
         .hasMessageContaining(file + " is missing");
   }
 }

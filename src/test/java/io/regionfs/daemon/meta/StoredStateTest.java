@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.StoredState;
-import io.regionfs.daemon.state.ReplicaIdentity;
-import io.regionfs.metadata.Messages;
+import io.regionfs.daemon.state.MetaReplicaIdentity;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.server.raft.RaftLog;
 import io.regionfs.metadata.state.LockTable;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.metadata.state.Namespace;
-import io.regionfs.metadata.state.Replica;
 import io.regionfs.proto.Attributes;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Create;
@@ -73,12 +73,12 @@ class StoredStateTest {
    */
   private void open(String name, LogUser use, Consumer<Namespace> look) throws Exception {
     Path state = directory.resolve(name);
-    ReplicaIdentity identity = ReplicaIdentity.in(state, 1, "127.0.0.1:7931");
-    Replica replica = new Replica();
-    try (RaftLog log = RaftLog.open(MetadataReplica.alone(state, identity), replica)) {
+    MetaReplicaIdentity identity = MetaReplicaIdentity.in(state, 1, "127.0.0.1:7931");
+    MetaReplicaState replicaState = new MetaReplicaState();
+    try (RaftLog log = RaftLog.open(MetadataReplica.alone(state, identity), replicaState)) {
       Polling.await(() -> log.leadership().leads());
       use.use(log);
-      replica.read(namespace -> {
+      replicaState.read(namespace -> {
         look.accept(namespace);
         return true;
       });
@@ -212,7 +212,7 @@ class StoredStateTest {
   private void openBoth(StoredState release, Consumer<Namespace> look) throws Exception {
     Path stored = Files.createDirectory(directory.resolve("release"));
     release.unpack(stored);
-    Replica restored = new Replica();
+    MetaReplicaState restored = new MetaReplicaState();
     try (InputStream snapshot = Files.newInputStream(stored.resolve("snapshot"))) {
       restored.restore(snapshot);
     }
@@ -332,7 +332,7 @@ class StoredStateTest {
             one.getLinks(),
             one.getSize(),
             one.getAllocatedBytes(),
-            Messages.nanos(one.getMtime()),
+            ProtoConversions.nanos(one.getMtime()),
             one.getAtHome() ? " at home" : "");
   }
 

@@ -4,7 +4,7 @@ import io.regionfs.daemon.admin.ActivityReply;
 import io.regionfs.daemon.admin.CacheUse;
 import io.regionfs.daemon.admin.Json;
 import io.regionfs.daemon.admin.Locks;
-import io.regionfs.daemon.admin.Persisted;
+import io.regionfs.daemon.admin.PersistStatus;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -38,8 +38,9 @@ final class CannedData implements WebPage.Source {
           null);
   private static final CacheUse COPIES =
       new CacheUse(CacheUse.REPLICAS, null, 9, 1 << 28, 1, 2, 4L, null, null);
-  private static final Persisted PERSISTED =
-      new Persisted("host-1", "/ck", FILE, 12, 1_799_999_700_000L, 2, 1 << 20, "quiet", "no space");
+  private static final PersistStatus PERSISTED =
+      new PersistStatus(
+          "host-1", "/ck", FILE, 12, 1_799_999_700_000L, 2, 1 << 20, "quiet", "no space");
 
   private static final Locks LOCKS =
       new Locks(

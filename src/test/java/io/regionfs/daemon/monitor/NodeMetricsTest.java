@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import io.regionfs.daemon.admin.CacheUse;
-import io.regionfs.daemon.admin.Persisted;
+import io.regionfs.daemon.admin.PersistStatus;
 import io.regionfs.fs.fuse.activity.RequestCounts;
 import io.regionfs.fs.fuse.protocol.Opcode;
 import java.util.List;
@@ -22,11 +22,11 @@ class NodeMetricsTest {
         Stream.of("/open", "/patients/a", "/patients/b")
             .map(path -> new CacheUse(CacheUse.EVICTING, path, 1, 1, 1, 1, null, null, null))
             .toList();
-    List<Persisted> persisted =
-        List.of(new Persisted("a", "/patients/c", "/t", 1, 1, 1, 1, "quiet", null));
+    List<PersistStatus> persistStatus =
+        List.of(new PersistStatus("a", "/patients/c", "/t", 1, 1, 1, 1, "quiet", null));
     new NodeMetrics(registry)
         .observeHealth(
-            () -> new ClusterHealth(List.of(), null, caches, persisted, List.of()),
+            () -> new ClusterHealth(List.of(), null, caches, persistStatus, List.of()),
             new DirectoryLabels("c", () -> "/open"::equals));
 
     String metrics = registry.scrape();
@@ -57,11 +57,11 @@ class NodeMetricsTest {
   @Test
   void aDirectoryWithSeveralTargetsShowsItsWorst() {
     PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
-    List<Persisted> all =
+    List<PersistStatus> all =
         List.of(
-            new Persisted("a", "/ck", "s3://secret", 7, 9000, 1, 1, "quiet", null),
-            new Persisted("a", "/ck", "/nfs/secret", 3, 4000, 1, 1, "quiet", "no space"),
-            new Persisted("b", "/logs", "/nfs/logs", 1, 2000, 1, 1, "quiet", null));
+            new PersistStatus("a", "/ck", "s3://secret", 7, 9000, 1, 1, "quiet", null),
+            new PersistStatus("a", "/ck", "/nfs/secret", 3, 4000, 1, 1, "quiet", "no space"),
+            new PersistStatus("b", "/logs", "/nfs/logs", 1, 2000, 1, 1, "quiet", null));
     new NodeMetrics(registry)
         .observeHealth(
             () -> new ClusterHealth(List.of(), null, List.of(), all, List.of()), ALL_VISIBLE);

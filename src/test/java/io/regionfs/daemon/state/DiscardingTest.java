@@ -21,7 +21,7 @@ class DiscardingTest {
 
   @BeforeEach
   void make() throws IOException {
-    state = Directories.makePrivate(directory.resolve("state"));
+    state = DefaultDirectories.makePrivate(directory.resolve("state"));
     memory = directory.resolve("memory");
     metadata = state.resolve(KeptFiles.METADATA);
     Path cluster = Files.createDirectories(memory.resolve("cluster"));
@@ -32,8 +32,9 @@ class DiscardingTest {
 
   private void keep() throws IOException {
     Identity.random().keep(state);
-    Directories.makePrivate(metadata);
-    new ReplicaIdentity(1, "127.0.0.1:1", 1, "c", List.of("1=127.0.0.1:1")).keepWithLog(metadata);
+    DefaultDirectories.makePrivate(metadata);
+    new MetaReplicaIdentity(1, "127.0.0.1:1", 1, "c", List.of("1=127.0.0.1:1"))
+        .keepWithLog(metadata);
     Path log = Files.createDirectories(metadata.resolve("log/log"));
     Files.writeString(log.resolve("000004.log"), "entries");
     new KeptFiles(3, 5 << 20, memory).note(state);

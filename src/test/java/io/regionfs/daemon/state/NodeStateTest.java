@@ -32,7 +32,7 @@ class NodeStateTest {
 
   @BeforeEach
   void make() {
-    state = Directories.makePrivate(directory.resolve("state"));
+    state = DefaultDirectories.makePrivate(directory.resolve("state"));
     memory = directory.resolve("memory");
   }
 
@@ -66,8 +66,9 @@ class NodeStateTest {
   }
 
   private Path name() throws IOException {
-    Path metadata = Directories.makePrivate(state.resolve(KeptFiles.METADATA));
-    new ReplicaIdentity(1, "127.0.0.1:1", 1, "c", List.of("1=127.0.0.1:1")).keepWithLog(metadata);
+    Path metadata = DefaultDirectories.makePrivate(state.resolve(KeptFiles.METADATA));
+    new MetaReplicaIdentity(1, "127.0.0.1:1", 1, "c", List.of("1=127.0.0.1:1"))
+        .keepWithLog(metadata);
     return metadata;
   }
 
@@ -81,7 +82,7 @@ class NodeStateTest {
     assertThat(first.getHasMemory()).isFalse();
 
     Path original = state;
-    state = Directories.makePrivate(directory.resolve("copy"));
+    state = DefaultDirectories.makePrivate(directory.resolve("copy"));
     for (String file : List.of("lock", Identity.FILE)) {
       Files.copy(original.resolve(file), state.resolve(file));
     }

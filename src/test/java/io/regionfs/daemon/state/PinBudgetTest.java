@@ -3,20 +3,31 @@ package io.regionfs.daemon.state;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.memory.store.keys.MappingBudget;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.DeviceLimits;
-import io.regionfs.net.verbs.device.MemoryLock;
+import io.regionfs.net.verbs.device.MemlockLimit;
 import io.regionfs.net.verbs.disni.Pinning;
 import org.junit.jupiter.api.Test;
 
 class PinBudgetTest {
   private static final long MIB = 1 << 20;
-  private static final MemoryLock NONE = new MemoryLock(Long.MAX_VALUE, false);
-  private static final MemoryLock SMALL = new MemoryLock(32 * MIB, false);
+  private static final MemlockLimit NONE = new MemlockLimit(Long.MAX_VALUE, false);
+  private static final MemlockLimit SMALL = new MemlockLimit(32 * MIB, false);
 
   private static DeviceLimits device(long registrations, boolean onDemand) {
     return new DeviceLimits(
-        "d", 1, "RoCE", Atomics.NONE, registrations, 1 << 30, 1024, 4096, 16, 0, 4096, onDemand);
+        "d",
+        1,
+        "RoCE",
+        AtomicCapability.NONE,
+        registrations,
+        1 << 30,
+        1024,
+        4096,
+        16,
+        0,
+        4096,
+        onDemand);
   }
 
   @Test
@@ -33,7 +44,7 @@ class PinBudgetTest {
     assertThat(PinBudget.of(1024 * MIB, device, Pinning.ON_DEMAND, NONE).bytes())
         .isEqualTo(4096 * MIB);
     assertThat(PinBudget.of(MIB, device, Pinning.ON_DEMAND, NONE).bytes()).isEqualTo(64 * MIB);
-    MemoryLock privileged = new MemoryLock(64 << 10, true);
+    MemlockLimit privileged = new MemlockLimit(64 << 10, true);
     assertThat(PinBudget.of(1024 * MIB, device, Pinning.ON_DEMAND, privileged).bytes())
         .isEqualTo(4096 * MIB);
   }

@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.regionfs.base.model.Caller;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.memory.AnonymousBuffer;
 import io.regionfs.testing.Polling;
@@ -43,7 +43,7 @@ class ChangedElsewhereIT extends FuseMountFixture {
     byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
     try (AnonymousBuffer buffer = new AnonymousBuffer(4096);
         OpenFile there = fileSystem.open(inode, LibC.O_RDWR, new Caller(0, 0, 0))) {
-      Memory.put(buffer.address(), bytes, 0, bytes.length);
+      RawMemory.put(buffer.address(), bytes, 0, bytes.length);
       there.write(offset, buffer, 0, bytes.length, false);
     }
   }

@@ -1,6 +1,6 @@
 package io.regionfs.fs.fuse;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.fuse.protocol.FuseChannel;
 import io.regionfs.fs.fuse.protocol.FuseLimits;
 import io.regionfs.memory.AnonymousBuffer;
@@ -42,7 +42,7 @@ public final class FakeChannel implements FuseChannel {
   public void request(RequestBuilder request) {
     try (AnonymousBuffer buffer = new AnonymousBuffer(FuseLimits.BUFFER_BYTES)) {
       byte[] bytes = new byte[request.into(buffer)];
-      Memory.get(buffer.address(), bytes, 0, bytes.length);
+      RawMemory.get(buffer.address(), bytes, 0, bytes.length);
       requests.add(bytes);
     }
   }
@@ -60,7 +60,7 @@ public final class FakeChannel implements FuseChannel {
         requests.add(NO_MORE);
         return END;
       }
-      Memory.put(address, request, 0, request.length);
+      RawMemory.put(address, request, 0, request.length);
       return request.length;
     } catch (InterruptedException e) {
       throw new IllegalStateException("an interrupt was left behind", e);
@@ -71,13 +71,13 @@ public final class FakeChannel implements FuseChannel {
   public boolean send(long vectors, int count) {
     int total = 0;
     for (int i = 0; i < count; i++) {
-      total += (int) Memory.getLong(vectors + 16L * i + 8);
+      total += (int) RawMemory.getLong(vectors + 16L * i + 8);
     }
     byte[] reply = new byte[total];
     int at = 0;
     for (int i = 0; i < count; i++) {
-      int length = (int) Memory.getLong(vectors + 16L * i + 8);
-      Memory.get(Memory.getLong(vectors + 16L * i), reply, at, length);
+      int length = (int) RawMemory.getLong(vectors + 16L * i + 8);
+      RawMemory.get(RawMemory.getLong(vectors + 16L * i), reply, at, length);
       at += length;
     }
     replies.add(ByteBuffer.wrap(reply).order(ByteOrder.nativeOrder()));
@@ -87,8 +87,8 @@ public final class FakeChannel implements FuseChannel {
   @Override
   public int tell(long address, int bytes) {
     byte[] notice = new byte[bytes];
-    int unreadable = Memory.getInt(address + 4) == STORE ? 1 : 0;
-    Memory.get(address, notice, 0, bytes - unreadable);
+    int unreadable = RawMemory.getInt(address + 4) == STORE ? 1 : 0;
+    RawMemory.get(address, notice, 0, bytes - unreadable);
     notifier.add(ByteBuffer.wrap(notice).order(ByteOrder.nativeOrder()));
     duringNotice.run();
     return refusal;

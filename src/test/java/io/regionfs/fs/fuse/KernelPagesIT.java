@@ -7,7 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.regionfs.base.model.Caller;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.memory.MemoryGroup;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.fs.FileSystem.ForgetListener;
@@ -56,7 +56,7 @@ class KernelPagesIT extends FuseMountFixture {
   private void writeElsewhere(long offset, int value) {
     try (AnonymousBuffer buffer = new AnonymousBuffer(4096);
         OpenFile there = fileSystem.open(inode, LibC.O_RDWR, new Caller(0, 0, 0))) {
-      Memory.putByte(buffer.address(), (byte) value);
+      RawMemory.putByte(buffer.address(), (byte) value);
       there.write(offset, buffer, 0, 1, false);
     }
   }
@@ -65,7 +65,7 @@ class KernelPagesIT extends FuseMountFixture {
     int[] found = new int[1];
     try (AnonymousBuffer buffer = new AnonymousBuffer(4096);
         OpenFile there = fileSystem.open(inode, LibC.O_RDONLY, new Caller(0, 0, 0))) {
-      there.read(offset, 1, buffer, (address, length) -> found[0] = Memory.getByte(address));
+      there.read(offset, 1, buffer, (address, length) -> found[0] = RawMemory.getByte(address));
     }
     return found[0];
   }
@@ -187,7 +187,8 @@ class KernelPagesIT extends FuseMountFixture {
   void mappingsReadAheadInSequenceAndSinglePagesWhereTheyAreAskedTo() throws Exception {
     assumeTrue(
         Files.isWritable(
-            ReadAhead.setting(MountTable.now().at(directory.toRealPath()).orElseThrow().device())),
+            KernelReadAhead.setting(
+                MountTable.now().at(directory.toRealPath()).orElseThrow().device())),
         "skipped: /sys/class/bdi is not for us");
     int megabytes = 16;
     shell.sh("truncate -s " + megabytes + "M large; truncate -s 8G sparse");

@@ -9,7 +9,7 @@ import io.regionfs.base.model.Caller;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Name;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.restart.MountRecords;
 import io.regionfs.base.threads.SystemEnvironment;
 import io.regionfs.fs.FileSystem;
@@ -343,12 +343,12 @@ class KernelPromisesIT {
 
   /** Of the calling thread alone: capset(2). */
   private static long dropCapabilities() {
-    long memory = Memory.allocate(32);
+    long memory = RawMemory.allocate(32);
     for (int i = 0; i < 32; i += Integer.BYTES) {
-      Memory.putInt(memory + i, i == 0 ? 0x20080522 : 0);
+      RawMemory.putInt(memory + i, i == 0 ? 0x20080522 : 0);
     }
     long result = LibC.INSTANCE.syscall(126, memory, memory + 8, 0, 0, 0, 0);
-    Memory.free(memory);
+    RawMemory.free(memory);
     return result;
   }
 

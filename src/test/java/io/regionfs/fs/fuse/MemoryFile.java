@@ -4,7 +4,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.ReadSink;
 import java.time.Instant;
 import java.util.BitSet;
@@ -74,9 +74,9 @@ final class MemoryFile implements FileBytes {
         int part = Math.min(bytes - done, CHUNK_BYTES - from);
         Chunk chunk = chunks.get(at / CHUNK_BYTES);
         if (chunk == null) {
-          Memory.fill(staging + done, part, (byte) 0);
+          RawMemory.fill(staging + done, part, (byte) 0);
         } else {
-          Memory.copy(chunk.address + from, staging + done, part);
+          RawMemory.copy(chunk.address + from, staging + done, part);
         }
         done += part;
       }
@@ -96,7 +96,7 @@ final class MemoryFile implements FileBytes {
         int from = (int) ((start + done) % CHUNK_BYTES);
         int part = Math.min(length - done, CHUNK_BYTES - from);
         Chunk chunk = touch(start + done, part);
-        Memory.copy(source + done, chunk.address + from, part);
+        RawMemory.copy(source + done, chunk.address + from, part);
         done += part;
       }
       size = Math.max(size, start + length);
@@ -164,7 +164,7 @@ final class MemoryFile implements FileBytes {
         chunks.remove(index);
         continue;
       }
-      Memory.fill(chunk.address + start, end - start, (byte) 0);
+      RawMemory.fill(chunk.address + start, end - start, (byte) 0);
       int firstPage = (start + PAGE_BYTES - 1) / PAGE_BYTES;
       int endPage = base + end >= size ? (end + PAGE_BYTES - 1) / PAGE_BYTES : end / PAGE_BYTES;
       if (firstPage < endPage) {

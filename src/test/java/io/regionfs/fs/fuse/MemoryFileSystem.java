@@ -426,12 +426,12 @@ public class MemoryFileSystem implements FileSystem {
     }
 
     @Override
-    public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
+    public void read(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
       if (access == O_WRONLY) {
         throw new FsException(Errno.EBADF, "not open for reading");
       }
       calls.incrementAndGet();
-      inode.bytes.read(offset, length, staging.address(), sink);
+      inode.bytes.read(offset, length, bounceBuffer.address(), sink);
     }
 
     @Override
@@ -453,10 +453,11 @@ public class MemoryFileSystem implements FileSystem {
     }
 
     @Override
-    public void readPages(long offset, int length, TransferBuffer staging, ReadSink sink) {
+    public void readPages(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
       pageReads.incrementAndGet();
       lastPageRead = length;
-      inode.bytes.read(offset, length, staging.address(), sink); // also if open for writing only
+      inode.bytes.read(
+          offset, length, bounceBuffer.address(), sink); // also if open for writing only
     }
 
     @Override

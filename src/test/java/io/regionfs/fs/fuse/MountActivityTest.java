@@ -2,7 +2,7 @@ package io.regionfs.fs.fuse;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.fuse.activity.MountActivity;
 import io.regionfs.fs.fuse.protocol.FuseLimits;
 import io.regionfs.fs.fuse.protocol.Opcode;
@@ -42,7 +42,7 @@ class MountActivityTest {
           case Opcode.RENAME2 -> Rename2.NAMES;
           default -> RequestBuilder.HEADER_BYTES;
         };
-    Memory.fill(buffer.address() + names, length - names, (byte) 0xFF);
+    RawMemory.fill(buffer.address() + names, length - names, (byte) 0xFF);
     reply.begin(UNIQUE);
     reply.clear(Entry.END);
     reply.int64(Entry.NODE, found);

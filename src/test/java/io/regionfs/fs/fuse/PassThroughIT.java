@@ -7,7 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.regionfs.base.model.Caller;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.memory.AnonymousBuffer;
 import java.io.IOException;
@@ -99,8 +99,8 @@ class PassThroughIT extends FuseMountFixture {
         AnonymousBuffer buffer = new AnonymousBuffer(4096);
         OpenFile here = fileSystem.open(inode(), LibC.O_RDWR, new Caller(0, 0, 0))) {
       mapper.store(5000, 5);
-      here.read(5000, 1, buffer, (at, n) -> assertThat(Memory.getByte(at)).isEqualTo((byte) 5));
-      Memory.putByte(buffer.address(), (byte) 6);
+      here.read(5000, 1, buffer, (at, n) -> assertThat(RawMemory.getByte(at)).isEqualTo((byte) 5));
+      RawMemory.putByte(buffer.address(), (byte) 6);
       here.write(5000, buffer, 0, 1, false);
       assertThat(mapper.load(5000)).isEqualTo(6);
     }

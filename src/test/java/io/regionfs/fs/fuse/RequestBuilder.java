@@ -54,7 +54,7 @@ public final class RequestBuilder {
   public int into(TransferBuffer buffer) {
     int length = bytes.position();
     bytes.putInt(0, length);
-    io.regionfs.base.posix.Memory.put(buffer.address(), bytes.array(), 0, length);
+    io.regionfs.base.posix.RawMemory.put(buffer.address(), bytes.array(), 0, length);
     return length;
   }
 }

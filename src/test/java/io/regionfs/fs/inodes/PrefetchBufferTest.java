@@ -7,7 +7,7 @@ import io.regionfs.base.model.InodeId;
 import io.regionfs.base.threads.ManualEnvironment;
 import io.regionfs.fs.inodes.PrefetchBuffer.Listing;
 import io.regionfs.fs.inodes.PrefetchBuffer.Slot;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.proto.FileType;
 import java.time.Duration;
 import java.util.List;
@@ -28,7 +28,7 @@ class PrefetchBufferTest {
   }
 
   private static Attributes file(long inode) {
-    return Messages.attributes(
+    return ProtoConversions.attributes(
         io.regionfs.proto.Attributes.newBuilder()
             .setInode(inode)
             .setType(FileType.FILE_TYPE_FILE)

@@ -2,7 +2,7 @@ package io.regionfs.fs.pages;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.ChangedBytes;
 import io.regionfs.testing.Seeds;
 import java.util.Arrays;
@@ -13,19 +13,19 @@ import org.junit.jupiter.api.Test;
 
 public class PageDiffTest {
   private static final int PAGE = 4096;
-  private final long twin = Memory.allocate(PAGE);
-  private final long page = Memory.allocate(PAGE);
+  private final long twin = RawMemory.allocate(PAGE);
+  private final long page = RawMemory.allocate(PAGE);
   private PageDiff diff = new PageDiff(2 * PAGE);
 
   @AfterEach
   void free() {
-    Memory.free(twin);
-    Memory.free(page);
+    RawMemory.free(twin);
+    RawMemory.free(page);
   }
 
   private void set(byte[] before, byte[] after) {
-    Memory.put(twin, before, 0, before.length);
-    Memory.put(page, after, 0, after.length);
+    RawMemory.put(twin, before, 0, before.length);
+    RawMemory.put(page, after, 0, after.length);
   }
 
   @Test

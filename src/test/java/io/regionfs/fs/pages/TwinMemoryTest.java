@@ -3,7 +3,7 @@ package io.regionfs.fs.pages;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.posix.KernelPage;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.mounts.HugePages;
 import io.regionfs.base.restart.TwinFile;
 import io.regionfs.testing.Seeds;
@@ -95,10 +95,10 @@ public class TwinMemoryTest {
         long page = pages[at];
         if (page == 0) {
           pages[at] = take(some, 1)[0];
-          Memory.fill(pages[at], KernelPage.BYTES, (byte) at);
+          RawMemory.fill(pages[at], KernelPage.BYTES, (byte) at);
         } else {
-          assertThat(Memory.getByte(page)).as("seed %d", seed).isEqualTo((byte) at);
-          assertThat(Memory.getByte(page + KernelPage.BYTES - 1)).isEqualTo((byte) at);
+          assertThat(RawMemory.getByte(page)).as("seed %d", seed).isEqualTo((byte) at);
+          assertThat(RawMemory.getByte(page + KernelPage.BYTES - 1)).isEqualTo((byte) at);
           some.give(new long[] {page});
           pages[at] = 0;
         }
@@ -127,7 +127,7 @@ public class TwinMemoryTest {
       assertThat(some.heldBytes()).as("two chunks were needed").isEqualTo(2 * HugePages.BYTES);
       some.trim();
       assertThat(some.heldBytes()).isZero();
-      Memory.fill(take(some, 1)[0], KernelPage.BYTES, (byte) 1);
+      RawMemory.fill(take(some, 1)[0], KernelPage.BYTES, (byte) 1);
       assertThat(some.heldBytes()).isEqualTo(HugePages.BYTES);
     }
   }
@@ -136,7 +136,7 @@ public class TwinMemoryTest {
   void whatIsUsedOutlivesTheClosing() {
     long[] page = take(memory, 1);
     memory.close();
-    Memory.fill(page[0], KernelPage.BYTES, (byte) 1);
+    RawMemory.fill(page[0], KernelPage.BYTES, (byte) 1);
     assertThat(memory.heldBytes()).isEqualTo(HugePages.BYTES);
     memory.give(page);
     assertThat(memory.heldBytes()).isZero();
@@ -158,14 +158,14 @@ public class TwinMemoryTest {
           .filteredOn(line -> line.contains(directory.toString()))
           .hasSize(1);
 
-      Memory.putLong(pages[pages.length - 1], 42);
+      RawMemory.putLong(pages[pages.length - 1], 42);
       some.label(pages[pages.length - 1], 7, 9, 11);
       List<Long> found = new ArrayList<>();
       TwinFile.setAside(directory);
       TwinFile.readInherited(
           directory,
           (inode, page, bytes, zeroedFrom) ->
-              found.addAll(List.of(inode.value(), page, Memory.getLong(bytes))));
+              found.addAll(List.of(inode.value(), page, RawMemory.getLong(bytes))));
       assertThat(found).containsExactly(7L, 9L, 42L);
       some.give(pages);
     }

@@ -2,7 +2,7 @@ package io.regionfs.fs.pages;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.memory.Changes.Range;
+import io.regionfs.memory.WrittenRanges.Range;
 import io.regionfs.testing.Seeds;
 import java.util.ArrayDeque;
 import java.util.Arrays;

@@ -2,7 +2,7 @@ package io.regionfs.jobs.agent;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.testing.Seeds;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -41,7 +41,7 @@ class StagedTimesTest {
 
     List<Instant> changed = new ArrayList<>();
     for (String name : oldestFirst) {
-      changed.add(FilesAt.stat(mount.resolve(name).toString()).changed());
+      changed.add(AtSyscalls.stat(mount.resolve(name).toString()).changed());
     }
     assertThat(changed).as("%s", oldestFirst).isSorted().doesNotHaveDuplicates();
   }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.threads.SystemEnvironment;
-import io.regionfs.client.Lifetimes;
+import io.regionfs.client.ResourceCloser;
 import io.regionfs.client.RpcDispatcher;
 import io.regionfs.client.RpcTransports;
 import io.regionfs.metadata.ClusterNode;
@@ -49,13 +49,13 @@ class HomeConnectorTest {
   private static final Request CHANGE =
       Request.newBuilder().setHome(HomeCall.getDefaultInstance()).build();
 
-  private final Lifetimes lifetimes = new Lifetimes();
+  private final ResourceCloser closer = new ResourceCloser();
   private final FabricSelection device =
       FabricSelection.choose(FabricRequest.soft(), LOOPBACK, SoftDeviceOptions.defaults());
-  private final Fabric fabric = lifetimes.add("fabric", device.open());
-  private final FabricListener memory = lifetimes.add("memory", fabric.listen(ANY_PORT));
+  private final Fabric fabric = closer.add("fabric", device.open());
+  private final FabricListener memory = closer.add("memory", fabric.listen(ANY_PORT));
   private final RpcDispatcher dispatcher = new RpcDispatcher(false, false);
-  private final RpcServer calls = lifetimes.add("port", transport().serve(ANY_PORT, dispatcher));
+  private final RpcServer calls = closer.add("port", transport().serve(ANY_PORT, dispatcher));
 
   /** The calls that have reached the home. It answers none by itself. */
   private final BlockingQueue<RpcResponder> received = new LinkedBlockingQueue<>();
@@ -69,11 +69,11 @@ class HomeConnectorTest {
 
   @AfterEach
   void close() {
-    lifetimes.close();
+    closer.close();
   }
 
   private RpcTransport transport() throws IOException {
-    return lifetimes.add("calls", RpcTransports.over(device, ClusterSecret.in(null)));
+    return closer.add("calls", RpcTransports.over(device, ClusterSecret.in(null)));
   }
 
   private static ClusterMember member(String cluster, int node, long process) {
@@ -109,8 +109,8 @@ class HomeConnectorTest {
                 (proxy, method, arguments) -> node.get());
     RpcTransport transport = transport();
     transport.joinedAs(self);
-    Fabric own = lifetimes.add("fabric", device.open());
-    return lifetimes.add(
+    Fabric own = closer.add("fabric", device.open());
+    return closer.add(
         "connector",
         new HomeConnector(
             SystemEnvironment.ofProcess(),
@@ -137,7 +137,7 @@ class HomeConnectorTest {
 
   @Test
   void bothPortsMustBeOfOneProcess() throws IOException {
-    FabricListener foreign = lifetimes.add("foreign", fabric.listen(ANY_PORT));
+    FabricListener foreign = closer.add("foreign", fabric.listen(ANY_PORT));
     assertThatThrownBy(connector(member("ours", 3, 1), 1, foreign)::link)
         .isInstanceOf(TransferException.class);
   }

@@ -1,6 +1,6 @@
 package io.regionfs.memory.remote;
 
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.soft.SeatedDevice;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Tag;
@@ -11,7 +11,7 @@ class RemoteRegionTest {
   @Nested
   class WithGlobalAtomics extends RemoteRegionsFixture {
     WithGlobalAtomics() {
-      super(new SeatedDevice(Atomics.GLOBAL));
+      super(new SeatedDevice(AtomicCapability.GLOBAL));
     }
   }
 
@@ -19,14 +19,14 @@ class RemoteRegionTest {
   @Tag("slow")
   class WithAtomicsOfTheDevice extends RemoteRegionsFixture {
     WithAtomicsOfTheDevice() {
-      super(new SeatedDevice(Atomics.DEVICE));
+      super(new SeatedDevice(AtomicCapability.DEVICE));
     }
   }
 
   @Nested
   class WithoutAtomics extends RemoteRegionsFixture {
     WithoutAtomics() {
-      super(new SeatedDevice(Atomics.NONE));
+      super(new SeatedDevice(AtomicCapability.NONE));
     }
   }
 }

@@ -9,7 +9,7 @@ import io.regionfs.base.model.Attributes;
 import io.regionfs.base.model.Caller;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Name;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.OpenDirectory;
 import io.regionfs.fs.OpenFile;
@@ -122,7 +122,7 @@ final class DirectoryModel {
     byte[] now = Arrays.copyOf(old, Math.max(old.length, at + length));
     System.arraycopy(data, 0, now, at, length);
     try (TransferBuffer buffer = fs.newBuffer(length)) {
-      Memory.put(buffer.address(), data, 0, length);
+      RawMemory.put(buffer.address(), data, 0, length);
       step(
           files -> files.put(name, ByteString.copyFrom(now)),
           () -> file.write(at, buffer, 0, length, offset < 0));
@@ -180,7 +180,7 @@ final class DirectoryModel {
           buffer,
           (address, count) -> {
             byte[] bytes = new byte[count];
-            Memory.get(address, bytes, 0, count);
+            RawMemory.get(address, bytes, 0, count);
             out.write(bytes, 0, count);
           });
     }

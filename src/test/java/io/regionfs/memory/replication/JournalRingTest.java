@@ -9,7 +9,7 @@ import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Name;
 import io.regionfs.base.model.NodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.OpenFile;
 import io.regionfs.memory.replication.JournalRing.Found;
 import io.regionfs.proto.Delegated;
@@ -28,7 +28,7 @@ class JournalRingTest {
 
   private static void put(JournalRing ring, long position, byte[] bytes, int count) {
     for (int i = 0; i < count; i++) {
-      Memory.putByte(ring.ringAddress() + (position + i) % RING_BYTES, bytes[i]);
+      RawMemory.putByte(ring.ringAddress() + (position + i) % RING_BYTES, bytes[i]);
     }
   }
 

@@ -7,13 +7,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.ManualEnvironment;
 import io.regionfs.memory.Region;
-import io.regionfs.memory.Slot;
+import io.regionfs.memory.SlotLayout;
 import io.regionfs.memory.store.FakeFabric;
 import io.regionfs.memory.store.LentMemoryFixture;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.proto.Allocate;
 import io.regionfs.proto.AllocateMode;
 import io.regionfs.proto.AppendReply;
@@ -75,14 +75,14 @@ class HomeHandlerTest {
     FakeFabric.Registered table =
         Objects.requireNonNull(host.fabric.find(attached.getSlotKey()), "the slots' key");
     assertThat(attached.getSlotAddress())
-        .isBetween(table.address(), table.address() + table.length() - Slot.BYTES);
+        .isBetween(table.address(), table.address() + table.length() - SlotLayout.BYTES);
     long slot = FakeFabric.local(attached.getSlotAddress());
-    assertThat(Memory.getLong(slot + Slot.INODE)).isEqualTo(5);
-    Memory.putLong(slot + Slot.SIZE, Slot.word(0, 1234));
+    assertThat(RawMemory.getLong(slot + SlotLayout.INODE)).isEqualTo(5);
+    RawMemory.putLong(slot + SlotLayout.SIZE, SlotLayout.word(0, 1234));
     assertThat(client.ask(HomeCallSender.attach(5, false)).getAttached().getStat().getSize())
         .isEqualTo(1234);
     client.ask(to(5).setDrop(Ping.getDefaultInstance()));
-    assertThat(Memory.getLong(slot + Slot.INODE)).isZero();
+    assertThat(RawMemory.getLong(slot + SlotLayout.INODE)).isZero();
     client.refuses(Errno.EIO, HomeCallSender.attach(5, false));
     client.ask(to(5).setDrop(Ping.getDefaultInstance()));
   }
@@ -91,16 +91,16 @@ class HomeHandlerTest {
   void theHomeGrowsARegionWithinItsEpochForAHostThatCannot() throws Exception {
     client.ask(HomeCallSender.attach(5, true));
     assertThat(client.ask(HomeCallSender.grow(5, 0, 1000)).getSizeWord())
-        .isEqualTo(Slot.word(0, 1000));
+        .isEqualTo(SlotLayout.word(0, 1000));
     assertThat(client.ask(HomeCallSender.grow(5, 0, 1000)).getSizeWord())
-        .isEqualTo(Slot.word(0, 1000));
+        .isEqualTo(SlotLayout.word(0, 1000));
     assertThat(client.ask(HomeCallSender.grow(5, 0, 500)).getSizeWord())
-        .isEqualTo(Slot.word(0, 1000));
+        .isEqualTo(SlotLayout.word(0, 1000));
     client.ask(to(5).setTruncate(Truncate.newBuilder().setSize(10)));
     assertThat(client.ask(HomeCallSender.grow(5, 0, 2000)).getSizeWord())
-        .isEqualTo(Slot.word(1, 10));
+        .isEqualTo(SlotLayout.word(1, 10));
     assertThat(client.ask(HomeCallSender.grow(5, 1, 2000)).getSizeWord())
-        .isEqualTo(Slot.word(1, 2000));
+        .isEqualTo(SlotLayout.word(1, 2000));
     assertThat(size(5)).isEqualTo(2000);
     client.refuses(Errno.EINVAL, HomeCallSender.grow(5, 1, -1));
     client.refuses(Errno.EFBIG, HomeCallSender.grow(5, 1, Region.MAX_SIZE));
@@ -109,14 +109,16 @@ class HomeHandlerTest {
 
   @Test
   void theAnswerToAnAttachSaysWhoSwapsTheSize() throws Exception {
-    for (Atomics atomics : Atomics.values()) {
+    for (AtomicCapability atomics : AtomicCapability.values()) {
       host.fabric.atomics(atomics);
       restart();
       assertThat(attached(false)).as("%s", atomics).isEqualTo(SizeSwap.SIZE_SWAP_BY_CALL);
       assertThat(attached(true))
           .as("%s", atomics)
           .isEqualTo(
-              atomics == Atomics.NONE ? SizeSwap.SIZE_SWAP_BY_CALL : SizeSwap.SIZE_SWAP_ONE_SIDED);
+              atomics == AtomicCapability.NONE
+                  ? SizeSwap.SIZE_SWAP_BY_CALL
+                  : SizeSwap.SIZE_SWAP_ONE_SIDED);
     }
   }
 
@@ -128,7 +130,7 @@ class HomeHandlerTest {
   /** The fabric of this test cannot connect, so a swap by its device fails. */
   @Test
   void theHomeUsesItsDeviceFromTheFirstHostThatMaySwap() throws Exception {
-    host.fabric.atomics(Atomics.DEVICE);
+    host.fabric.atomics(AtomicCapability.DEVICE);
     restart();
     Truncate ten = Truncate.newBuilder().setSize(10).build();
     assertThat(attached(false)).isEqualTo(SizeSwap.SIZE_SWAP_BY_CALL);

@@ -7,7 +7,7 @@ import io.regionfs.base.model.InodeId;
 import io.regionfs.base.restart.AppendRecords;
 import io.regionfs.base.restart.MountRecords;
 import io.regionfs.base.threads.ManualEnvironment;
-import io.regionfs.memory.AppendQuery;
+import io.regionfs.memory.AppendOutcomeQuery;
 import java.io.IOException;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
@@ -59,6 +59,6 @@ class AppendLogTest {
     return new AppendLog(records.appends())
         .find(
             home.memory.find(FILE),
-            new AppendQuery(1, time.nanos() - age.toNanos(), elsewhere, inherited));
+            new AppendOutcomeQuery(1, time.nanos() - age.toNanos(), elsewhere, inherited));
   }
 }

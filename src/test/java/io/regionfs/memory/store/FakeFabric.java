@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.Syscalls;
 import io.regionfs.net.verbs.Access;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.Connection;
 import io.regionfs.net.verbs.DeviceLimits;
 import io.regionfs.net.verbs.Fabric;
@@ -32,12 +32,12 @@ public final class FakeFabric implements Fabric {
 
   private final Map<Integer, Registered> registered = new ConcurrentHashMap<>();
   private final AtomicInteger nextKey = new AtomicInteger(1);
-  private volatile Atomics atomics = Atomics.GLOBAL;
+  private volatile AtomicCapability atomics = AtomicCapability.GLOBAL;
   private volatile long limitBytes = Long.MAX_VALUE;
   private volatile boolean mapsAgain;
 
   /** Of the device, from now on. */
-  public void atomics(Atomics value) {
+  public void atomics(AtomicCapability value) {
     atomics = value;
   }
 

@@ -9,14 +9,14 @@ import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.posix.KernelPage;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.mounts.OwnTmpfs;
 import io.regionfs.base.threads.ManualEnvironment;
 import io.regionfs.memory.AnonymousBuffer;
 import io.regionfs.memory.BackingFile;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.store.files.BackingFiles;
-import io.regionfs.memory.store.files.Pages;
+import io.regionfs.memory.store.files.TmpfsPages;
 import io.regionfs.testing.Rounds;
 import io.regionfs.testing.Seeds;
 import java.io.IOException;
@@ -37,7 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** On a tmpfs of its own, as a node has it: only root may mount one. */
 @SuppressWarnings("MustBeClosedChecker") // closed in nothingIsLeft
 class HugePageMakerTest {
-  private static final int HUGE = (int) Pages.HUGE_BYTES;
+  private static final int HUGE = (int) TmpfsPages.HUGE_BYTES;
   private static final long BUDGET = 64L << 20;
   private static final InodeId INODE = new InodeId(7);
 
@@ -97,7 +97,7 @@ class HugePageMakerTest {
   }
 
   private void write(long offset, byte[] data) {
-    Memory.put(buffer.address(), data, 0, data.length);
+    RawMemory.put(buffer.address(), data, 0, data.length);
     region.write(offset, buffer, 0, data.length);
   }
 
@@ -109,7 +109,7 @@ class HugePageMakerTest {
         buffer,
         (address, count) -> {
           result[0] = new byte[count];
-          Memory.get(address, result[0], 0, count);
+          RawMemory.get(address, result[0], 0, count);
         });
     return result[0];
   }
@@ -159,8 +159,8 @@ class HugePageMakerTest {
     assertThat(used()).isEqualTo(ranges.bytes());
     long address = own.map(INODE, 0, 4L * HUGE);
     try {
-      assertThat(Memory.getByte(address + HUGE)).isZero();
-      assertThat(Memory.getByte(address + 2L * HUGE)).isZero();
+      assertThat(RawMemory.getByte(address + HUGE)).isZero();
+      assertThat(RawMemory.getByte(address + 2L * HUGE)).isZero();
       assertThat(hugeBytes()).isEqualTo(2L * HUGE);
     } finally {
       LibC.INSTANCE.munmap(address, 4L * HUGE);
@@ -299,7 +299,7 @@ class HugePageMakerTest {
           buffer,
           (address, count) -> {
             byte[] found = new byte[count];
-            Memory.get(address, found, 0, count);
+            RawMemory.get(address, found, 0, count);
             int wrong = Arrays.mismatch(found, Arrays.copyOfRange(model, from, from + length));
             assertThat(wrong).as("first wrong byte from %d at step %d", from, step).isEqualTo(-1);
           });

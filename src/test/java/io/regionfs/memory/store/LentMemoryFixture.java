@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.base.threads.ManualEnvironment;
 import io.regionfs.base.threads.SystemEnvironment;
@@ -87,7 +87,7 @@ public final class LentMemoryFixture implements AutoCloseable {
   }
 
   public void write(Region region, long offset, byte[] data) {
-    Memory.put(buffer.address(), data, 0, data.length);
+    RawMemory.put(buffer.address(), data, 0, data.length);
     region.write(offset, buffer, 0, data.length);
   }
 
@@ -99,7 +99,7 @@ public final class LentMemoryFixture implements AutoCloseable {
         buffer,
         (address, count) -> {
           result[0] = new byte[count];
-          Memory.get(address, result[0], 0, count);
+          RawMemory.get(address, result[0], 0, count);
         });
     return result[0];
   }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.base.model.Block;
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.AnonymousBuffer;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.store.keys.KeyRequest;
@@ -52,7 +52,7 @@ class LentMemoryRaceTest {
         buffer,
         (address, length) -> {
           for (int i = 0; i < length; i++) {
-            byte read = Memory.getByte(address + i);
+            byte read = RawMemory.getByte(address + i);
             if (read != 0 && read != 9) {
               throw new AssertionError("read " + read);
             }
@@ -148,10 +148,10 @@ class LentMemoryRaceTest {
         results.add(
             threads.submit(() -> {
               try (AnonymousBuffer buffer = new AnonymousBuffer(200_000)) {
-                Memory.fill(buffer.address(), 50_000, (byte) 9);
+                RawMemory.fill(buffer.address(), 50_000, (byte) 9);
                 for (int n = 0; n < STEPS; n++) {
                   step.run(region, buffer, random);
-                  Memory.fill(buffer.address(), 50_000, (byte) 9);
+                  RawMemory.fill(buffer.address(), 50_000, (byte) 9);
                 }
               }
             }));

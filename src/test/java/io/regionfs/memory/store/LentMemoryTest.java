@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.RegionStat;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.SystemEnvironment;
 import io.regionfs.memory.AnonymousBuffer;
 import io.regionfs.memory.Region;
@@ -254,7 +254,7 @@ class LentMemoryTest {
               for (int i = 2; i < 10; i++) {
                 host.open(i).write(0, other, 0, 4096);
               }
-              Memory.get(address, seen, 0, length);
+              RawMemory.get(address, seen, 0, length);
             });
       }
       assertThat(seen).isEqualTo(data);

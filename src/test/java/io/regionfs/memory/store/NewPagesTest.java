@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.base.posix.KernelPage;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.TransferBuffer;
 import java.io.IOException;
@@ -67,7 +67,7 @@ class NewPagesTest {
       Region region = host.open(1);
       host.write(region, 0, pattern(PAGE, 1));
 
-      Source source = new Source(Memory.addressOf(mapping), 4 * PAGE);
+      Source source = new Source(RawMemory.addressOf(mapping), 4 * PAGE);
       try {
         assertThatThrownBy(() -> region.write(0, source, 0, 4 * PAGE))
             .hasMessageContaining("pwrite");

@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.ManualEnvironment;
 import io.regionfs.memory.AnonymousBuffer;
 import io.regionfs.memory.Region;
@@ -74,7 +74,7 @@ class ParallelFillsTest {
 
   private void write(long offset, byte[] bytes) {
     try (AnonymousBuffer buffer = new AnonymousBuffer(bytes.length)) {
-      Memory.put(buffer.address(), bytes, 0, bytes.length);
+      RawMemory.put(buffer.address(), bytes, 0, bytes.length);
       region.write(offset, buffer, 0, bytes.length);
     }
   }
@@ -82,12 +82,12 @@ class ParallelFillsTest {
   /** Writes the first MiB, and stops in the midst of that until {@link #mayGoOn}. */
   private Future<?> beginSlowWrite() throws Exception {
     long address = host.buffer.address() + 3 * MIB;
-    Memory.put(address, pattern(MIB, 1), 0, MIB);
+    RawMemory.put(address, pattern(MIB, 1), 0, MIB);
     MemoryBytes.Source slow =
         new MemoryBytes.Source() {
           @Override
           public void copy(long done, long target, long length) {
-            Memory.copy(address + done, target, length);
+            RawMemory.copy(address + done, target, length);
             copying.complete(null);
             mayGoOn.join();
           }

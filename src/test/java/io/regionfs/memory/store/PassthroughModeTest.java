@@ -8,12 +8,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.SystemEnvironment;
 import io.regionfs.memory.AnonymousBuffer;
 import io.regionfs.memory.BackingFile;
 import io.regionfs.memory.Region;
-import io.regionfs.memory.store.files.Pages;
+import io.regionfs.memory.store.files.TmpfsPages;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -49,7 +49,7 @@ class PassthroughModeTest {
   }
 
   private void kernelWrites(BackingFile file, long offset, byte[] data) {
-    Memory.put(home.buffer.address(), data, 0, data.length);
+    RawMemory.put(home.buffer.address(), data, 0, data.length);
     assertThat(C.pwrite(file.descriptor(), home.buffer.address(), data.length, offset))
         .isEqualTo(data.length);
   }
@@ -61,7 +61,7 @@ class PassthroughModeTest {
     long count = C.pread(fd, home.buffer.address(), length, offset);
     C.close(fd);
     byte[] data = new byte[(int) count];
-    Memory.get(home.buffer.address(), data, 0, data.length);
+    RawMemory.get(home.buffer.address(), data, 0, data.length);
     return data;
   }
 
@@ -97,7 +97,7 @@ class PassthroughModeTest {
     }
     assertThat(region.stat().size()).isEqualTo(777 + data.length);
     assertThat(home.read(region, 777, 400_000)).isEqualTo(data);
-    assertThat(home.memory.status().allocatedBytes()).isEqualTo(Pages.up(777 + data.length));
+    assertThat(home.memory.status().allocatedBytes()).isEqualTo(TmpfsPages.up(777 + data.length));
   }
 
   @Test
@@ -108,12 +108,12 @@ class PassthroughModeTest {
       int protection = LibC.PROT_READ | LibC.PROT_WRITE;
       long address = C.mmap(0, 3L * PAGE, protection, LibC.MAP_SHARED, file.descriptor(), 0);
       assertThat(address).isNotEqualTo(-1);
-      Memory.putByte(address + 2L * PAGE + 9, (byte) 7);
+      RawMemory.putByte(address + 2L * PAGE + 9, (byte) 7);
       assertThat(home.read(region, 2L * PAGE + 8, 3)).isEqualTo(new byte[] {0, 7, 0});
       home.write(region, 2L * PAGE + 8, new byte[] {5});
-      assertThat(Memory.getByte(address + 2L * PAGE + 8)).isEqualTo((byte) 5);
+      assertThat(RawMemory.getByte(address + 2L * PAGE + 8)).isEqualTo((byte) 5);
       region.allocate(FallocateMode.PUNCH_HOLE, 2L * PAGE, PAGE);
-      assertThat(Memory.getByte(address + 2L * PAGE + 9)).isZero();
+      assertThat(RawMemory.getByte(address + 2L * PAGE + 9)).isZero();
       C.munmap(address, 3L * PAGE);
     }
     assertThat(region.stat().allocatedBytes()).isEqualTo(2L * PAGE);
@@ -224,7 +224,7 @@ class PassthroughModeTest {
                 AnonymousBuffer::new);
         Region again = found.open(INODE, HOME, false)) {
       assertThat(again.stat().size()).isEqualTo(20_050);
-      assertThat(again.stat().allocatedBytes()).isEqualTo(Pages.up(20_050));
+      assertThat(again.stat().allocatedBytes()).isEqualTo(TmpfsPages.up(20_050));
       assertThat(home.read(again, 50, 30_000)).isEqualTo(pattern(20_000, 8));
       Objects.requireNonNull(again.passThrough()).close();
     } finally {

@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.BackingFile;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.server.HomeCallSender;
@@ -63,7 +63,7 @@ class PassthroughTrackerTest {
   }
 
   private void writeAtEnd(int fd, byte[] data) {
-    Memory.put(home.buffer.address(), data, 0, data.length);
+    RawMemory.put(home.buffer.address(), data, 0, data.length);
     assertThat(C.write(fd, home.buffer.address(), data.length)).isEqualTo(data.length);
   }
 
@@ -76,14 +76,14 @@ class PassthroughTrackerTest {
     C.close(fd);
     file.close();
     assertThat(home.memory.isUsedByKernel(INODE)).isTrue();
-    Memory.putByte(address + PAGE, (byte) 7);
+    RawMemory.putByte(address + PAGE, (byte) 7);
     assertThat(home.read(region, PAGE, 1)).isEqualTo(new byte[] {7});
     home.write(region, 2L * PAGE, new byte[] {8});
-    assertThat(Memory.getByte(address + 2L * PAGE)).isEqualTo((byte) 8);
+    assertThat(RawMemory.getByte(address + 2L * PAGE)).isEqualTo((byte) 8);
     // It may be opened again meanwhile.
     BackingFile again = begin();
     assertThat(again.readAt()).isNull();
-    Memory.putByte(address, (byte) 6);
+    RawMemory.putByte(address, (byte) 6);
     again.close();
     assertThat(home.read(region, 0, 1)).isEqualTo(new byte[] {6});
     C.munmap(address, 3L * PAGE);
@@ -187,8 +187,8 @@ class PassthroughTrackerTest {
     C.close(fd);
     file.close();
     home.memory.drop(INODE);
-    Memory.putByte(address, (byte) 1);
-    assertThat(Memory.getByte(address)).isEqualTo((byte) 1);
+    RawMemory.putByte(address, (byte) 1);
+    assertThat(RawMemory.getByte(address)).isEqualTo((byte) 1);
     C.munmap(address, PAGE);
     assertThat(home.memory.isUsedByKernel(INODE)).isFalse();
     assertThat(home.memory.status().allocatedBytes()).isZero();

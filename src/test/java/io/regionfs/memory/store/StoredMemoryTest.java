@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.StoredState;
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.SystemEnvironment;
 import io.regionfs.memory.AnonymousBuffer;
 import io.regionfs.memory.Region;
@@ -81,7 +81,7 @@ class StoredMemoryTest {
         buffer,
         (address, count) -> {
           found[0] = new byte[count];
-          Memory.get(address, found[0], 0, count);
+          RawMemory.get(address, found[0], 0, count);
         });
     return new String(found[0], StandardCharsets.US_ASCII);
   }

@@ -8,10 +8,10 @@ import io.regionfs.base.model.AttributeChange;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.model.SocketName;
+import io.regionfs.base.model.SocketAddressText;
 import io.regionfs.base.threads.SystemEnvironment;
 import io.regionfs.metadata.MetadataProtocol;
-import io.regionfs.metadata.client.FakeReplica.Mood;
+import io.regionfs.metadata.client.FakeMetaReplica.Mood;
 import io.regionfs.net.rpc.local.LocalTransport;
 import io.regionfs.proto.Request;
 import java.net.InetSocketAddress;
@@ -39,29 +39,29 @@ class LeaderSearchTest {
       new AttributeChange(0700, null, null, null, null, null);
 
   private final LocalTransport transport = new LocalTransport();
-  private final Map<Long, Boolean> sessions = FakeReplica.noSessions();
-  private final List<FakeReplica> replicas = new ArrayList<>();
-  private Replicas known;
+  private final Map<Long, Boolean> sessions = FakeMetaReplica.noSessions();
+  private final List<FakeMetaReplica> replicas = new ArrayList<>();
+  private KnownMetaReplicas known;
   private MetadataClient client;
 
   @BeforeEach
   void start() throws Exception {
     for (int i = 0; i < 3; i++) {
-      replicas.add(new FakeReplica(transport, sessions));
+      replicas.add(new FakeMetaReplica(transport, sessions));
     }
-    known = Replicas.at(addresses(), transport);
+    known = KnownMetaReplicas.at(addresses(), transport);
     client = new MetadataClient(SystemEnvironment.ofProcess(), known, LONG_ATTEMPTS);
   }
 
   private List<InetSocketAddress> addresses() {
-    return replicas.stream().map(FakeReplica::address).toList();
+    return replicas.stream().map(FakeMetaReplica::address).toList();
   }
 
   @AfterEach
   void stop() {
     client.close();
     known.close();
-    replicas.forEach(FakeReplica::close);
+    replicas.forEach(FakeMetaReplica::close);
     transport.close();
   }
 
@@ -110,8 +110,9 @@ class LeaderSearchTest {
 
   @Test
   void anIdleClientFindsAServiceWhoseReplicasHaveAllBeenReplaced() {
-    CurrentReplicas current = new CurrentReplicas();
-    try (Replicas first = Replicas.at(addresses().subList(0, 1), current, transport);
+    CurrentVoters current = new CurrentVoters();
+    try (KnownMetaReplicas first =
+            KnownMetaReplicas.at(addresses().subList(0, 1), current, transport);
         MetadataClient idle =
             new MetadataClient(
                 SystemEnvironment.ofProcess(),
@@ -119,7 +120,7 @@ class LeaderSearchTest {
                 new MetadataClientOptions(PATIENCE, PATIENCE))) {
       lead(2, 5);
       replicas.get(0).close();
-      current.learn(List.of(SocketName.of(replicas.get(2).address())));
+      current.learn(List.of(SocketAddressText.of(replicas.get(2).address())));
       idle.attributes(InodeId.ROOT);
       assertThat(replicas.get(2).requests).isNotEmpty();
     }
@@ -137,7 +138,7 @@ class LeaderSearchTest {
 
   @Test
   void aLeaderThatWasNotGivenIsFoundByItsAddress() throws Exception {
-    try (FakeReplica added = new FakeReplica(transport, sessions)) {
+    try (FakeMetaReplica added = new FakeMetaReplica(transport, sessions)) {
       replicas.forEach(replica -> replica.knows(3, added));
       added.knows(3, added);
       added.be(Mood.LEADS);

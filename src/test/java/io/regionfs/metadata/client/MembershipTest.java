@@ -9,8 +9,8 @@ import io.regionfs.base.threads.SystemEnvironment;
 import io.regionfs.metadata.server.LocalLog;
 import io.regionfs.metadata.server.MetadataOptions;
 import io.regionfs.metadata.server.MetadataService;
-import io.regionfs.metadata.state.Replica;
-import io.regionfs.net.rpc.Refusal;
+import io.regionfs.metadata.state.MetaReplicaState;
+import io.regionfs.net.rpc.ErrorReplies;
 import io.regionfs.net.rpc.RpcResponder;
 import io.regionfs.net.rpc.local.LocalTransport;
 import io.regionfs.proto.RenewReply;
@@ -47,7 +47,7 @@ class MembershipTest implements Membership.Listener {
       responder.reply(
           Reply.newBuilder().setRenewed(RenewReply.newBuilder().setExpired(true)).build());
     } else if (request.getMembership().hasJoin() && renewals.get() == 2) {
-      service.handle(request, reply -> responder.reply(Refusal.of(Errno.EIO, "by the test")));
+      service.handle(request, reply -> responder.reply(ErrorReplies.of(Errno.EIO, "by the test")));
     } else {
       service.handle(request, responder);
     }
@@ -56,10 +56,10 @@ class MembershipTest implements Membership.Listener {
   @Test
   void aJoinWhoseOutcomeIsUnknownIsRepeated() throws Exception {
     Environment environment = SystemEnvironment.ofProcess();
-    Replica replica = new Replica();
+    MetaReplicaState replicaState = new MetaReplicaState();
     MetadataOptions options = new MetadataOptions("test", "here", Duration.ofSeconds(10));
     try (var transport = new LocalTransport();
-        var service = LocalLog.service(environment, options, replica);
+        var service = LocalLog.service(environment, options, replicaState);
         var server = transport.serve(ANY_PORT, (request, to) -> handle(service, request, to));
         var client = transport.client(server.address());
         var metadata =
@@ -79,10 +79,10 @@ class MembershipTest implements Membership.Listener {
   void theWatcherHearsOfAnotherListOfNodesAndOfTheEndOfTheLease() throws Exception {
     AtomicBoolean silent = new AtomicBoolean();
     Environment environment = SystemEnvironment.ofProcess();
-    Replica replica = new Replica();
+    MetaReplicaState replicaState = new MetaReplicaState();
     MetadataOptions options = new MetadataOptions("test", "here", Duration.ofSeconds(10));
     try (var transport = new LocalTransport();
-        var service = LocalLog.service(environment, options, replica);
+        var service = LocalLog.service(environment, options, replicaState);
         var server =
             transport.serve(
                 ANY_PORT,

@@ -17,7 +17,7 @@ import io.regionfs.metadata.NewInode;
 import io.regionfs.metadata.server.LocalLog;
 import io.regionfs.metadata.server.MetadataOptions;
 import io.regionfs.metadata.server.MetadataService;
-import io.regionfs.metadata.state.Replica;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.net.rpc.RpcClient;
 import io.regionfs.net.rpc.RpcException;
 import io.regionfs.net.rpc.RpcException.Outcome;
@@ -51,9 +51,9 @@ class MetadataClientTest {
   private static final MetadataOptions OPTIONS =
       new MetadataOptions("cluster", "here", Duration.ofMinutes(10));
 
-  private final Replica replica = new Replica();
+  private final MetaReplicaState replicaState = new MetaReplicaState();
   private final MetadataService service =
-      LocalLog.service(SystemEnvironment.ofProcess(), OPTIONS, replica);
+      LocalLog.service(SystemEnvironment.ofProcess(), OPTIONS, replicaState);
 
   @AfterEach
   void close() {
@@ -360,7 +360,7 @@ class MetadataClientTest {
             Membership.join(
                 first, new Membership.Identity("a", 1, address, address, false, false), null)) {
       ExpireNode.Builder silent = ExpireNode.newBuilder().setNode(one.node().value());
-      replica.apply(
+      replicaState.apply(
           Command.newBuilder().setOperation(Operation.newBuilder().setExpireNode(silent)).build());
       try (Membership two =
           Membership.join(

@@ -143,7 +143,7 @@ class LocalWorkTest extends DelegationScript {
   void theNameOfAnExportedFileEndsWithItsHome() {
     NodeHost home = add();
     InodeId exported = file(home, directory, "exported");
-    home.metadata().setExporter(exported, new io.regionfs.base.model.Exporter(1, 1));
+    home.metadata().setExporter(exported, new io.regionfs.base.model.ExportingProcess(1, 1));
     cluster.pass(Duration.ofSeconds(1));
     assertWorksAlone(directory, directory);
     worker.metadata().sync(); // its journal may still be waiting to be sent again

@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.base.model.Caller;
 import io.regionfs.base.model.Errno;
-import io.regionfs.base.model.Exporter;
+import io.regionfs.base.model.ExportingProcess;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Name;
@@ -185,7 +185,7 @@ class OpensUnderLeasesTest extends DelegationScript {
 
   @Test
   void aFileThatHasEndedWithItsProcessIsStale() {
-    readerNode.metadata().setExporter(file, new Exporter(1, 1));
+    readerNode.metadata().setExporter(file, new ExportingProcess(1, 1));
     OpenFile open = openSilently(other, file);
     readerNode.metadata().endExport(file);
     assertThat(other.attributes(file).links()).isZero();

@@ -3,8 +3,8 @@ package io.regionfs.metadata.server;
 import static io.regionfs.metadata.state.Tree.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.metadata.Messages;
-import io.regionfs.metadata.Revision;
+import io.regionfs.metadata.CommandRevision;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.state.Tree;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.Attributes;
@@ -30,7 +30,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ClockStepsTest extends ServiceFixture<LocalLog> {
   private static final Duration YEAR = Duration.ofDays(365);
 
-  private int revision = Revision.LATEST;
+  private int revision = CommandRevision.LATEST;
 
   ClockStepsTest() {
     super(LocalLog::new);
@@ -53,7 +53,7 @@ class ClockStepsTest extends ServiceFixture<LocalLog> {
 
   private Instant touch(long inode) {
     SetAttributes.Builder nothing = SetAttributes.newBuilder().setInode(inode);
-    return Messages.instant(
+    return ProtoConversions.instant(
         command(Operation.newBuilder().setSetAttributes(nothing)).getAttributes().getCtime());
   }
 
@@ -88,10 +88,10 @@ class ClockStepsTest extends ServiceFixture<LocalLog> {
     create("before");
     time.setDayAhead(Duration.ofHours(hours));
     Attributes wrong = create("meanwhile");
-    assertThat(Messages.instant(wrong.getMtime())).isEqualTo(time.timeOfDay());
+    assertThat(ProtoConversions.instant(wrong.getMtime())).isEqualTo(time.timeOfDay());
     time.setDayAhead(Duration.ZERO);
-    assertThat(Messages.instant(create("after").getMtime())).isEqualTo(time.timeOfDay());
-    assertThat(Messages.instant(attributes(ROOT).getCtime())).isEqualTo(time.timeOfDay());
+    assertThat(ProtoConversions.instant(create("after").getMtime())).isEqualTo(time.timeOfDay());
+    assertThat(ProtoConversions.instant(attributes(ROOT).getCtime())).isEqualTo(time.timeOfDay());
     assertThat(touch(wrong.getInode())).isEqualTo(time.timeOfDay());
   }
 
@@ -101,7 +101,8 @@ class ClockStepsTest extends ServiceFixture<LocalLog> {
     time.setDayAhead(YEAR);
     Attributes wrong = create("meanwhile");
     time.setDayAhead(Duration.ZERO);
-    assertThat(touch(wrong.getInode())).isEqualTo(Messages.instant(wrong.getCtime()).plusNanos(1));
+    assertThat(touch(wrong.getInode()))
+        .isEqualTo(ProtoConversions.instant(wrong.getCtime()).plusNanos(1));
   }
 
   /** A move that was asked for with the old ctime must never succeed. */
@@ -121,14 +122,14 @@ class ClockStepsTest extends ServiceFixture<LocalLog> {
     command(
         Operation.newBuilder()
             .setClose(Close.newBuilder().setInode(inode).setNode(node).setSettled(home)));
-    assertThat(Messages.instant(attributes(inode).getCtime())).isEqualTo(time.timeOfDay());
+    assertThat(ProtoConversions.instant(attributes(inode).getCtime())).isEqualTo(time.timeOfDay());
   }
 
   @Test
   void holdersOfDirectoriesHearTheTime() {
     time.setDayAhead(YEAR);
     Reply reply = command(Operation.newBuilder().setDelegated(Delegated.newBuilder().setNode(1)));
-    assertThat(Messages.instant(reply.getClock())).isEqualTo(time.timeOfDay());
+    assertThat(ProtoConversions.instant(reply.getClock())).isEqualTo(time.timeOfDay());
   }
 
   @ParameterizedTest

@@ -1,7 +1,7 @@
 package io.regionfs.metadata.server;
 
 import io.regionfs.metadata.server.log.ReplicatedLog;
-import io.regionfs.metadata.state.Replica;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Reply;
 import java.util.ArrayList;
@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A log whose leadership and failures the test decides; applies at once, or when told to. */
 final class ElectedLog implements ReplicatedLog {
-  private final Replica replica;
+  private final MetaReplicaState replicaState;
   private final List<Consumer<Leadership>> listeners = new ArrayList<>();
   private final List<Runnable> waiting = new CopyOnWriteArrayList<>();
   private volatile Leadership leadership = new Leadership(false, 0, "");
@@ -21,8 +21,8 @@ final class ElectedLog implements ReplicatedLog {
   private volatile boolean applies = true;
   private volatile boolean appliesBeforeFailing;
 
-  ElectedLog(Replica replica) {
-    this.replica = replica;
+  ElectedLog(MetaReplicaState replicaState) {
+    this.replicaState = replicaState;
   }
 
   synchronized void elect(boolean leads, long term, String leader) {
@@ -58,15 +58,15 @@ final class ElectedLog implements ReplicatedLog {
     }
     if (failure != null) {
       if (appliesBeforeFailing) {
-        replica.apply(command);
+        replicaState.apply(command);
       }
       return CompletableFuture.failedFuture(failure);
     }
     if (applies) {
-      return CompletableFuture.completedFuture(replica.apply(command));
+      return CompletableFuture.completedFuture(replicaState.apply(command));
     }
     CompletableFuture<Reply> reply = new CompletableFuture<>();
-    waiting.add(() -> reply.complete(replica.apply(command)));
+    waiting.add(() -> reply.complete(replicaState.apply(command)));
     return reply;
   }
 

@@ -4,7 +4,7 @@ import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.metadata.server.log.ReplicatedLog;
 import io.regionfs.metadata.server.log.ReplicatedLog.Leadership;
-import io.regionfs.metadata.state.Replica;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Reply;
 import java.util.concurrent.CompletableFuture;
@@ -18,20 +18,20 @@ public final class LocalLog implements ReplicatedLog {
   private static final CompletableFuture<Void> PASSED = CompletableFuture.completedFuture(null);
   private static final Leadership LEADS = new Leadership(true, 1, "");
 
-  private final Replica replica;
+  private final MetaReplicaState replicaState;
 
-  public LocalLog(Replica replica) {
-    this.replica = replica;
+  public LocalLog(MetaReplicaState replicaState) {
+    this.replicaState = replicaState;
   }
 
   /** A service on such a log. It cannot call nodes, and so grants no cache leases. */
   public static MetadataService service(
-      Environment environment, MetadataOptions options, Replica replica) {
+      Environment environment, MetadataOptions options, MetaReplicaState replicaState) {
     return new MetadataService(
         environment,
         options,
-        replica,
-        new LocalLog(replica),
+        replicaState,
+        new LocalLog(replicaState),
         null,
         null,
         new SimpleMeterRegistry());
@@ -40,7 +40,7 @@ public final class LocalLog implements ReplicatedLog {
   @Override
   public CompletableFuture<Reply> propose(Command command, long term) {
     try {
-      return CompletableFuture.completedFuture(replica.apply(command));
+      return CompletableFuture.completedFuture(replicaState.apply(command));
     } catch (RuntimeException e) {
       return CompletableFuture.failedFuture(e);
     }

@@ -1,11 +1,11 @@
 package io.regionfs.metadata.server;
 
 import io.regionfs.metadata.server.log.ReplicatedLog;
-import io.regionfs.metadata.state.Replica;
+import io.regionfs.metadata.state.MetaReplicaState;
 
 class LocalLogTest extends ReplicatedLogContract {
-  private final Replica replica = new Replica();
-  private final LocalLog log = new LocalLog(replica);
+  private final MetaReplicaState replicaState = new MetaReplicaState();
+  private final LocalLog log = new LocalLog(replicaState);
 
   @Override
   protected ReplicatedLog log() {
@@ -13,7 +13,7 @@ class LocalLogTest extends ReplicatedLogContract {
   }
 
   @Override
-  protected Replica replica() {
-    return replica;
+  protected MetaReplicaState replica() {
+    return replicaState;
   }
 }

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.metadata.ClusterVersion;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.state.Tree;
 import io.regionfs.net.rpc.RpcServer;
 import io.regionfs.net.rpc.local.LocalTransport;
@@ -66,7 +66,7 @@ class NodeAdmissionTest extends ServiceFixture<LocalLog> {
     done(join(ORIGINAL.toBuilder(), 0));
     return transport()
         .serve(
-            Messages.address(ORIGINAL.getRpcAddress()),
+            ProtoConversions.address(ORIGINAL.getRpcAddress()),
             (request, responder) -> responder.reply(Reply.getDefaultInstance()));
   }
 
@@ -132,7 +132,7 @@ class NodeAdmissionTest extends ServiceFixture<LocalLog> {
     List<Request> told = new CopyOnWriteArrayList<>();
     transport()
         .serve(
-            Messages.address("127.0.0.1:9"),
+            ProtoConversions.address("127.0.0.1:9"),
             (request, responder) -> {
               if (answers.get()) {
                 told.add(request);

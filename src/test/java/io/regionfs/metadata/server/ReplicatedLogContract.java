@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.base.model.Errno;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.server.log.ReplicatedLog;
 import io.regionfs.metadata.server.log.ReplicatedLog.Leadership;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.metadata.state.Namespace;
-import io.regionfs.metadata.state.Replica;
 import io.regionfs.metadata.state.Tree;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.FileType;
@@ -30,12 +30,12 @@ public abstract class ReplicatedLogContract {
   protected abstract ReplicatedLog log();
 
   /** Of the same replica. */
-  protected abstract Replica replica();
+  protected abstract MetaReplicaState replica();
 
   /** Creates a file in the root; its inode number is a function of {@code number}, as its name. */
   public static Command createFile(int number) {
     return Command.newBuilder()
-        .setStamp(Messages.time(1_000_000_000L + number))
+        .setStamp(ProtoConversions.time(1_000_000_000L + number))
         .setNewInode(1_000 + number)
         .setOperation(
             Operation.newBuilder()
@@ -47,7 +47,7 @@ public abstract class ReplicatedLogContract {
     return "file-" + number;
   }
 
-  public static boolean has(Replica replica, int number) {
+  public static boolean has(MetaReplicaState replicaState, int number) {
     Query query =
         Query.newBuilder()
             .setLookup(
@@ -55,7 +55,7 @@ public abstract class ReplicatedLogContract {
                     .setParent(Tree.ROOT)
                     .setName(ByteString.copyFromUtf8(name(number))))
             .build();
-    return replica.read(namespace -> namespace.query(query)).getErrno() == 0;
+    return replicaState.read(namespace -> namespace.query(query)).getErrno() == 0;
   }
 
   public static <T> T await(CompletableFuture<T> future) throws Exception {
@@ -93,7 +93,7 @@ public abstract class ReplicatedLogContract {
 
   @Test
   void oneThreadsCommandsKeepTheirOrder() throws Exception {
-    Replica inOrder = new Replica();
+    MetaReplicaState inOrder = new MetaReplicaState();
     long before = replica().read(Namespace::fingerprint);
     assertThat(inOrder.read(Namespace::fingerprint)).isEqualTo(before);
     List<CompletableFuture<Reply>> outcomes = new ArrayList<>();

@@ -8,7 +8,7 @@ import io.regionfs.base.model.FakeHeap;
 import io.regionfs.base.threads.ManualEnvironment;
 import io.regionfs.metadata.ClusterVersion;
 import io.regionfs.metadata.server.log.ReplicatedLog;
-import io.regionfs.metadata.state.Replica;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.metadata.state.Tree;
 import io.regionfs.net.rpc.local.LocalTransport;
 import io.regionfs.proto.Ping;
@@ -37,21 +37,21 @@ abstract class ServiceFixture<L extends ReplicatedLog> {
           awaitEarlierEvents();
         }
       };
-  final Replica replica = new Replica();
+  final MetaReplicaState replica = new MetaReplicaState();
   final FakeHeap heap = new FakeHeap();
   final L log;
   final MetadataService service;
   private final @Nullable LocalTransport transport;
   private long sequence;
 
-  ServiceFixture(Function<Replica, L> newLog) {
+  ServiceFixture(Function<MetaReplicaState, L> newLog) {
     this(newLog, null);
   }
 
   /**
    * @param transport how the service calls nodes; the fixture closes it
    */
-  ServiceFixture(Function<Replica, L> newLog, @Nullable LocalTransport transport) {
+  ServiceFixture(Function<MetaReplicaState, L> newLog, @Nullable LocalTransport transport) {
     this.transport = transport;
     log = newLog.apply(replica);
     service =

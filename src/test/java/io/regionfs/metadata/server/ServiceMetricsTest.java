@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.regionfs.base.threads.SystemEnvironment;
 import io.regionfs.metadata.MetadataProtocol;
-import io.regionfs.metadata.state.Replica;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.metadata.state.Tree;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.Operation;
@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 
 class ServiceMetricsTest {
   private final SimpleMeterRegistry registry = new SimpleMeterRegistry();
-  private final Replica replica = new Replica();
+  private final MetaReplicaState replicaState = new MetaReplicaState();
 
   private long calls(String kind) {
     return registry.get("regionfs.meta.calls").tag("kind", kind).timer().count();
@@ -38,18 +38,18 @@ class ServiceMetricsTest {
 
   @Test
   void callsAreCountedByKindAndTheStateIsShown() {
-    ElectedLog log = new ElectedLog(replica);
+    ElectedLog log = new ElectedLog(replicaState);
     try (MetadataService service =
         new MetadataService(
             SystemEnvironment.ofProcess(),
             new MetadataOptions("cluster", "here", Duration.ofSeconds(10)),
-            replica,
+            replicaState,
             log,
             null,
             null,
             registry)) {
       assertThat(gauge("leads")).isZero();
-      replica.apply(Tree.openSession(5));
+      replicaState.apply(Tree.openSession(5));
       log.elect(true, 4, "here");
       assertThat(gauge("leads")).isEqualTo(1);
       assertThat(gauge("term")).isEqualTo(4);

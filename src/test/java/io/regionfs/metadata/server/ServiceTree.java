@@ -16,7 +16,7 @@ import io.regionfs.metadata.NewInode;
 import io.regionfs.metadata.Requester;
 import io.regionfs.metadata.client.MetadataClient;
 import io.regionfs.metadata.client.MetadataClientOptions;
-import io.regionfs.metadata.state.Replica;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.net.rpc.RpcClient;
 import io.regionfs.net.rpc.RpcServer;
 import io.regionfs.net.rpc.local.LocalTransport;
@@ -42,13 +42,13 @@ final class ServiceTree implements AutoCloseable {
   private int trees;
 
   ServiceTree() throws IOException {
-    Replica replica = new Replica();
+    MetaReplicaState replicaState = new MetaReplicaState();
     service =
         new MetadataService(
             SystemEnvironment.ofProcess(),
             new MetadataOptions("cluster-x", "here", Duration.ofMinutes(1)),
-            replica,
-            new LocalLog(replica),
+            replicaState,
+            new LocalLog(replicaState),
             null,
             transport,
             new SimpleMeterRegistry());

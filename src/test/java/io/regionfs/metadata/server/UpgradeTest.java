@@ -8,9 +8,9 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.threads.ManualEnvironment;
 import io.regionfs.metadata.ClusterVersion;
 import io.regionfs.metadata.MetadataProtocol;
-import io.regionfs.metadata.server.log.ReplicaGroup;
+import io.regionfs.metadata.server.log.MetaReplicaGroup;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.metadata.state.Namespace;
-import io.regionfs.metadata.state.Replica;
 import io.regionfs.metadata.state.Tree;
 import io.regionfs.net.rpc.local.LocalTransport;
 import io.regionfs.proto.AddNode;
@@ -48,7 +48,7 @@ class UpgradeTest {
       new InetSocketAddress(InetAddress.getLoopbackAddress(), 7);
 
   private final ManualEnvironment time = new ManualEnvironment();
-  private final Replica replica = new Replica();
+  private final MetaReplicaState replicaState = new MetaReplicaState();
   private final LocalTransport transport = new LocalTransport();
   private @Nullable MetadataService service;
   private volatile Reply ofFollower = Reply.getDefaultInstance();
@@ -79,25 +79,25 @@ class UpgradeTest {
   }
 
   private Reply applyToLog(Operation.Builder operation) {
-    return replica.apply(Command.newBuilder().setOperation(operation).build());
+    return replicaState.apply(Command.newBuilder().setOperation(operation).build());
   }
 
   /** Takes over the log of an older leader, in which these nodes have joined. */
-  private void takeOver(@Nullable ReplicaGroup group, AddNode.Builder... members) {
-    replica.apply(Tree.openSession(CLIENT));
+  private void takeOver(@Nullable MetaReplicaGroup group, AddNode.Builder... members) {
+    replicaState.apply(Tree.openSession(CLIENT));
     for (AddNode.Builder member : members) {
       applyToLog(Operation.newBuilder().setAddNode(member));
     }
     lead(group);
   }
 
-  private void lead(@Nullable ReplicaGroup group) {
+  private void lead(@Nullable MetaReplicaGroup group) {
     service =
         new MetadataService(
             time,
             new MetadataOptions("cluster", "here", LEASE),
-            replica,
-            new LocalLog(replica),
+            replicaState,
+            new LocalLog(replicaState),
             group,
             group == null ? null : transport,
             new SimpleMeterRegistry());
@@ -132,14 +132,14 @@ class UpgradeTest {
   }
 
   private long fingerprint() {
-    return replica.read(Namespace::fingerprint);
+    return replicaState.read(Namespace::fingerprint);
   }
 
   @Test
   void aNewClusterHasTheLatestVersionFromItsFirstCommandOn() {
     lead(null);
 
-    assertThat(replica.<Long>read(Namespace::commands)).isEqualTo(1);
+    assertThat(replicaState.<Long>read(Namespace::commands)).isEqualTo(1);
     assertThat(report().getClusterVersion()).isEqualTo(NEW);
   }
 
@@ -211,7 +211,7 @@ class UpgradeTest {
   @Test
   void theNextReleaseJoinsButItsCommandsStayOutOfTheLog() {
     lead(null);
-    replica.apply(Tree.openSession(CLIENT));
+    replicaState.apply(Tree.openSession(CLIENT));
     assertThat(join(node("a").setRelease(NEW + 1)).getErrno()).isZero();
     long before = fingerprint();
 
@@ -236,7 +236,7 @@ class UpgradeTest {
 
   @Test
   void aSnapshotKeepsTheVersionAndOneOfAnUnknownVersionIsRefused() throws IOException {
-    Replica restored = new Replica();
+    MetaReplicaState restored = new MetaReplicaState();
     applyToLog(Operation.newBuilder().setRaiseVersion(NEW));
     restored.restore(snapshot());
     assertThat(restored.<Integer>read(Namespace::clusterVersion)).isEqualTo(NEW);
@@ -249,14 +249,14 @@ class UpgradeTest {
 
   private ByteArrayInputStream snapshot() throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (Replica.Snapshot snapshot = replica.snapshot()) {
+    try (MetaReplicaState.Snapshot snapshot = replicaState.snapshot()) {
       snapshot.writeTo(bytes);
     }
     return new ByteArrayInputStream(bytes.toByteArray());
   }
 
   /** The leader is replica 1. The group never changes. */
-  private static final class TwoReplicas implements ReplicaGroup {
+  private static final class TwoReplicas implements MetaReplicaGroup {
     @Override
     public AdministrationReply status() {
       AdministrationReply.Builder status = AdministrationReply.newBuilder().setId(1);

@@ -4,11 +4,11 @@ import static io.regionfs.metadata.state.Tree.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Messages;
-import io.regionfs.metadata.Revision;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandRevision;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.state.legacy.LegacyTrees;
-import io.regionfs.metadata.state.records.Changes;
+import io.regionfs.metadata.state.records.ChangedInodes;
 import io.regionfs.metadata.state.records.Inodes;
 import io.regionfs.proto.Acquire;
 import io.regionfs.proto.AcquireInodes;
@@ -114,8 +114,8 @@ class AcquiredDirectoryTest {
   void everybodyDropsWhatIsCachedOfIt() {
     long file = Tree.inode(tree.file(top, "x"));
     acquire(top);
-    Changes changes = tree.namespace.changes();
-    assertThat(List.of(changes.inode(0), changes.inode(1))).containsExactly(top, file);
+    ChangedInodes changedInodes = tree.namespace.changes();
+    assertThat(List.of(changedInodes.inode(0), changedInodes.inode(1))).containsExactly(top, file);
   }
 
   @Test
@@ -200,7 +200,7 @@ class AcquiredDirectoryTest {
   @ValueSource(longs = {1, 2, 3, 4, 5, 6})
   void bothSidesHaveTheSameState(long seed) {
     Random random = new Random(seed);
-    tree.revision = Revision.LATEST;
+    tree.revision = CommandRevision.LATEST;
     Inodes inodes = tree.namespace.inodes();
     number = Tree.inode(tree.run(Operation.newBuilder().setReserveInodes(10 * STEPS)));
     part.add(fetch(acquire(List.of(top))));
@@ -236,19 +236,19 @@ class AcquiredDirectoryTest {
 
   private void carryOut(Operation.Builder builder, boolean forwards) {
     Operation operation = builder.build();
-    List<Long> footprint = part.footprint(Description.of(operation));
-    if (part.knowsAll(footprint) && part.isLocal(Description.of(operation))) {
+    List<Long> footprint = part.footprint(CommandDescription.of(operation));
+    if (part.knowsAll(footprint) && part.isLocal(CommandDescription.of(operation))) {
       Command command =
           Command.newBuilder()
               .setOperation(operation)
-              .setStamp(Messages.time(tree.now() + number))
+              .setStamp(ProtoConversions.time(tree.now() + number))
               .setNewInode(number++)
               .build();
       part.apply(command);
       unsent.add(command);
     } else if (forwards) {
       List<Long> kept =
-          Description.of(operation).directories().stream().filter(part::holds).toList();
+          CommandDescription.of(operation).directories().stream().filter(part::holds).toList();
       sendAndReturn(footprint.stream().filter(inode -> !kept.contains(inode)).toList());
       Reply reply =
           tree.run(

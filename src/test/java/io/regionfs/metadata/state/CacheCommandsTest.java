@@ -7,8 +7,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.base.model.Errno;
-import io.regionfs.metadata.Messages;
-import io.regionfs.metadata.Revision;
+import io.regionfs.metadata.CommandRevision;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.state.records.QuotaCheck;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.CacheEntry;
@@ -134,18 +134,18 @@ class CacheCommandsTest {
             .setMode(0755)
             .setIdentity(identity)
             .setReplaces(replaces)
-            .setMtime(Messages.time(modified))
-            .setCtime(Messages.time(Instant.ofEpochSecond(changedSecond)));
+            .setMtime(ProtoConversions.time(modified))
+            .setCtime(ProtoConversions.time(Instant.ofEpochSecond(changedSecond)));
     change(ChangeCache.newBuilder().addEntries(entry));
   }
 
   private Instant shownCtime(String name) {
-    return Messages.attributes(find(tree.namespace, name)).shownCtime();
+    return ProtoConversions.attributes(find(tree.namespace, name)).shownCtime();
   }
 
   @Test
   void rewrittenFilesAndThoseFromTheFutureKeepTheOriginsOrder() {
-    tree.revision = Revision.LATEST;
+    tree.revision = CommandRevision.LATEST;
     tree.later(Duration.ofMinutes(1));
     begin();
     Instant future = Instant.ofEpochSecond(0, tree.now()).plus(Duration.ofDays(1));
@@ -170,7 +170,7 @@ class CacheCommandsTest {
 
   @Test
   void changeTimesAreThoseOfTheOriginUntilSomethingChangesInTheCache() {
-    tree.revision = Revision.LATEST;
+    tree.revision = CommandRevision.LATEST;
     tree.later(Duration.ofMinutes(1));
     begin();
     makeWritable();
@@ -215,7 +215,7 @@ class CacheCommandsTest {
 
   @Test
   void aRemovedNameStaysHiddenFromALateImportAndInASnapshot() throws Exception {
-    tree.revision = Revision.CHANGES_CACHES;
+    tree.revision = CommandRevision.CHANGES_CACHES;
     begin();
     makeWritable();
     CacheEntry.Builder directory =
@@ -238,7 +238,7 @@ class CacheCommandsTest {
 
   @Test
   void theCommandsOfOlderLogsChangeNothingOfTheOrigin() {
-    tree.revision = Revision.VERSIONS_DATA;
+    tree.revision = CommandRevision.VERSIONS_DATA;
     begin();
     makeWritable();
     put("a", 0);

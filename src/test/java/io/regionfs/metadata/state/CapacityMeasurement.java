@@ -1,6 +1,6 @@
 package io.regionfs.metadata.state;
 
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.FileType;
@@ -25,7 +25,7 @@ public final class CapacityMeasurement {
   private static final long START = 1_700_000_000_000_000_000L;
   private static final int ACLS = 5;
 
-  private final Replica replica = new Replica();
+  private final MetaReplicaState replicaState = new MetaReplicaState();
   private final long count;
   private final int perDirectory;
   private long commands;
@@ -64,12 +64,12 @@ public final class CapacityMeasurement {
     long gc = System.nanoTime();
     long used = usedHeap() - empty;
     print("full_gc_ms", millisSince(gc));
-    long inodes = replica.read(namespace -> (long) namespace.inodes().count());
+    long inodes = replicaState.read(namespace -> (long) namespace.inodes().count());
     print("inodes", (double) inodes);
     print("heap_mib", used / 1048576.0);
     print("bytes_per_inode", (double) used / inodes);
     start = System.nanoTime();
-    long fingerprint = replica.read(Namespace::fingerprint);
+    long fingerprint = replicaState.read(Namespace::fingerprint);
     print("fingerprint_ms", millisSince(start));
     list();
     Path file = Files.createTempFile("capacity", ".snapshot");
@@ -83,9 +83,9 @@ public final class CapacityMeasurement {
 
   private Reply apply(Operation.Builder operation) {
     commands++;
-    return replica.apply(
+    return replicaState.apply(
         Command.newBuilder()
-            .setStamp(Messages.time(START + commands * 1000))
+            .setStamp(ProtoConversions.time(START + commands * 1000))
             .setOperation(operation)
             .build());
   }
@@ -125,13 +125,13 @@ public final class CapacityMeasurement {
     ListQuery list =
         ListQuery.newBuilder().setDirectory(2).setAfterCookie(perDirectory / 2).build();
     long start = System.nanoTime();
-    replica.read(namespace -> namespace.query(Query.newBuilder().setList(list).build()));
+    replicaState.read(namespace -> namespace.query(Query.newBuilder().setList(list).build()));
     print("list_page_ms", millisSince(start));
   }
 
   private void write(Path file) throws IOException, InterruptedException {
     long start = System.nanoTime();
-    try (Replica.Snapshot snapshot = replica.snapshot()) {
+    try (MetaReplicaState.Snapshot snapshot = replicaState.snapshot()) {
       print("snapshot_pause_ms", millisSince(start));
       Beside beside = new Beside();
       Thread thread = new Thread(beside, "commands-beside-a-snapshot");
@@ -176,10 +176,10 @@ public final class CapacityMeasurement {
   private void restore(Path file, long fingerprint) throws IOException {
     long start = System.nanoTime();
     try (InputStream in = Files.newInputStream(file)) {
-      replica.restore(in);
+      replicaState.restore(in);
     }
     print("restore_ms", millisSince(start));
-    if (replica.<Long>read(Namespace::fingerprint) != fingerprint) {
+    if (replicaState.<Long>read(Namespace::fingerprint) != fingerprint) {
       throw new AssertionError("the restored state differs");
     }
   }

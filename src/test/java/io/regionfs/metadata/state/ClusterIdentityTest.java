@@ -5,7 +5,7 @@ import static io.regionfs.metadata.state.Tree.errno;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.model.Errno;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.proto.AddReplica;
 import io.regionfs.proto.Attributes;
 import io.regionfs.proto.Found;
@@ -35,7 +35,7 @@ class ClusterIdentityTest {
     Attributes root = tree.attributes(ROOT);
     assertThat(root.getUid()).isEqualTo(10);
     assertThat(root.getGid()).isEqualTo(11);
-    assertThat(Messages.nanos(root.getBtime())).isEqualTo(tree.now());
+    assertThat(ProtoConversions.nanos(root.getBtime())).isEqualTo(tree.now());
     assertThat(found("two", 20).getValue().toStringUtf8()).isEqualTo("one");
     assertThat(tree.attributes(ROOT)).isEqualTo(root);
     assertThat(tree.namespace.clusterId()).isEqualTo("one");

@@ -5,9 +5,9 @@ import static io.regionfs.metadata.state.Tree.bytes;
 import static io.regionfs.metadata.state.Tree.inode;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.metadata.Messages;
 import io.regionfs.metadata.Metadata;
-import io.regionfs.metadata.state.records.Changes;
+import io.regionfs.metadata.ProtoConversions;
+import io.regionfs.metadata.state.records.ChangedInodes;
 import io.regionfs.proto.SetAttributes;
 import io.regionfs.proto.Victim;
 import java.time.Duration;
@@ -37,7 +37,7 @@ class EvictionIndexTest {
 
   private void change(SetAttributes.Builder change) {
     inode(tree.set(change.setInode(file)));
-    index.applied(tree.namespace, tree.history.getLast(), new Changes());
+    index.applied(tree.namespace, tree.history.getLast(), new ChangedInodes());
   }
 
   @Test
@@ -45,7 +45,7 @@ class EvictionIndexTest {
     assertThat(tree.setXattr(cache, Metadata.TTL, bytes("1h"), 0).getErrno()).isZero();
     assertThat(expired(index)).isEmpty();
     pass(50);
-    change(SetAttributes.newBuilder().setMtime(Messages.time(1)));
+    change(SetAttributes.newBuilder().setMtime(ProtoConversions.time(1)));
     assertThat(index.openedAt(file)).isEqualTo(tree.namespace.lastStamp());
 
     pass(50);

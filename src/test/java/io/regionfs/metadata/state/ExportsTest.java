@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.metadata.state.commands.ExportCommands;
-import io.regionfs.metadata.state.records.Changes;
+import io.regionfs.metadata.state.records.ChangedInodes;
 import io.regionfs.proto.Export;
 import io.regionfs.proto.ExportFile;
 import io.regionfs.proto.Exporter;
@@ -97,7 +97,7 @@ class ExportsTest {
     tree.open(file, other, false);
     end(file);
     assertThat(tree.namespace.changes().told())
-        .containsExactly(new Changes.Told(file, List.of(other)));
+        .containsExactly(new ChangedInodes.Told(file, List.of(other)));
     assertThat(errno(tree.open(file, other, true))).isEqualTo(Errno.ESTALE);
     assertThat(exports(Query.newBuilder().setExportOf(file)).get(0).getEnded()).isTrue();
     assertThat(errno(export(file))).isEqualTo(Errno.ESTALE);

@@ -1,7 +1,7 @@
 package io.regionfs.metadata.state;
 
 import com.google.protobuf.ByteString;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.proto.Attributes;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Create;
@@ -34,7 +34,7 @@ final class HistoryRecorder {
   private static final int COMMANDS = 400;
 
   private final Random random = new Random(34);
-  private final Replica replica = new Replica();
+  private final MetaReplicaState replicaState = new MetaReplicaState();
   private final Map<String, Integer> outcomes = new TreeMap<>();
   private long sequence;
 
@@ -47,9 +47,9 @@ final class HistoryRecorder {
   private void write(DataOutputStream out) throws IOException {
     Operation.Builder session = Operation.newBuilder();
     session.getOpenSessionBuilder();
-    replica.apply(command(session));
+    replicaState.apply(command(session));
     for (int host = 1; host <= HOSTS; host++) {
-      replica.apply(command(join(host)));
+      replicaState.apply(command(join(host)));
     }
     out.writeInt(ROUNDS);
     for (int round = 0; round < ROUNDS; round++) {
@@ -57,12 +57,12 @@ final class HistoryRecorder {
       out.writeInt(COMMANDS);
       for (int i = 0; i < COMMANDS; i++) {
         Command command = command(operation());
-        Reply reply = replica.apply(command);
+        Reply reply = replicaState.apply(command);
         String kind = command.getOperation().getOperationCase() + " " + reply.getErrno();
         outcomes.merge(kind, 1, Integer::sum);
         command.writeDelimitedTo(out);
         reply.writeDelimitedTo(out);
-        out.writeLong(replica.read(Namespace::fingerprint));
+        out.writeLong(replicaState.read(Namespace::fingerprint));
       }
     }
     snapshot(out);
@@ -71,7 +71,7 @@ final class HistoryRecorder {
 
   private void snapshot(DataOutputStream out) throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (Replica.Snapshot snapshot = replica.snapshot()) {
+    try (MetaReplicaState.Snapshot snapshot = replicaState.snapshot()) {
       snapshot.writeTo(bytes);
     }
     out.writeInt(bytes.size());
@@ -83,7 +83,7 @@ final class HistoryRecorder {
         .setClientId(7)
         .setSequence(++sequence)
         .setAcknowledged(Math.max(0, sequence - 5))
-        .setStamp(Messages.time(sequence * 1_000_000_000L))
+        .setStamp(ProtoConversions.time(sequence * 1_000_000_000L))
         .setOperation(operation)
         .build();
   }
@@ -106,7 +106,7 @@ final class HistoryRecorder {
   private Attributes file() {
     Query.Builder query = Query.newBuilder();
     query.getLookupBuilder().setParent(1).setName(name());
-    return replica.read(names -> names.query(query.build())).getAttributes();
+    return replicaState.read(names -> names.query(query.build())).getAttributes();
   }
 
   private static Operation.Builder join(int host) {
@@ -148,7 +148,7 @@ final class HistoryRecorder {
               .setInode(inode)
               .setFrom(home)
               .setTo(host())
-              .setCtime(random.nextInt(8) == 0 ? Messages.time(1) : file.getCtime());
+              .setCtime(random.nextInt(8) == 0 ? ProtoConversions.time(1) : file.getCtime());
       case 12, 13, 14, 15 ->
           operation
               .getSetCopiesBuilder()

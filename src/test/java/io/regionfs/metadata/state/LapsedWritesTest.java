@@ -3,7 +3,7 @@ package io.regionfs.metadata.state;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.metadata.Revision;
+import io.regionfs.metadata.CommandRevision;
 import io.regionfs.proto.ExpireNode;
 import io.regionfs.proto.Operation;
 import java.io.ByteArrayInputStream;
@@ -24,7 +24,7 @@ class LapsedWritesTest {
 
   @BeforeEach
   void aNodeWritesAFile() {
-    tree.revision = Revision.LATEST;
+    tree.revision = CommandRevision.LATEST;
     joinAfter(0);
     tree.join("other", 22);
     file = Tree.inode(tree.file(Tree.ROOT, "f"));
@@ -70,13 +70,14 @@ class LapsedWritesTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {Revision.FENCES_LAPSED_WRITES - 1, Revision.FENCES_LAPSED_WRITES})
+  @ValueSource(
+      ints = {CommandRevision.FENCES_LAPSED_WRITES - 1, CommandRevision.FENCES_LAPSED_WRITES})
   void aNewOpenEndsThemOnlyInOldLogs(int revision) {
     tree.revision = revision;
     joinAfter(1);
     tree.open(file, WRITER, true);
     tree.closeWrite(file, WRITER, Tree.values(file, 5, 1));
-    assertThat(trySettle()).isEqualTo(revision < Revision.FENCES_LAPSED_WRITES);
+    assertThat(trySettle()).isEqualTo(revision < CommandRevision.FENCES_LAPSED_WRITES);
   }
 
   @Test
@@ -89,7 +90,7 @@ class LapsedWritesTest {
 
   @Test
   void oldLogsHaveNone() {
-    tree.revision = Revision.KEEPS_LAPSED_WRITES - 1;
+    tree.revision = CommandRevision.KEEPS_LAPSED_WRITES - 1;
     joinAfter(1);
     tree.open(file, WRITER, true);
     tree.expire(WRITER);

@@ -9,8 +9,8 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.Layout;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.ReplicaSet;
-import io.regionfs.metadata.Messages;
 import io.regionfs.metadata.Metadata;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.state.records.Inodes;
 import io.regionfs.proto.Attributes;
 import io.regionfs.proto.ChangeLayout;
@@ -54,7 +54,7 @@ class LayoutCommandsTest {
   }
 
   private Layout layout() {
-    return Messages.layout(tree.attributes(file));
+    return ProtoConversions.layout(tree.attributes(file));
   }
 
   private Reply change(NodeId by, Layout next, boolean lost) {
@@ -64,7 +64,7 @@ class LayoutCommandsTest {
                 ChangeLayout.newBuilder()
                     .setInode(file)
                     .setNode(by.value())
-                    .setLayout(Messages.layout(next))
+                    .setLayout(ProtoConversions.layout(next))
                     .setLost(lost)));
   }
 
@@ -78,7 +78,8 @@ class LayoutCommandsTest {
 
   private Reply create(String name, Layout layout) {
     return tree.create(
-        Tree.creation(ROOT, name, FileType.FILE_TYPE_FILE).setLayout(Messages.layout(layout)));
+        Tree.creation(ROOT, name, FileType.FILE_TYPE_FILE)
+            .setLayout(ProtoConversions.layout(layout)));
   }
 
   @Test
@@ -109,7 +110,7 @@ class LayoutCommandsTest {
     assertThat(tree.attributes(file).toBuilder().clearLayout().build()).isEqualTo(before);
     Reply refused = change(A, late);
     assertThat(errno(refused)).isEqualTo(Errno.ESTALE);
-    assertThat(Messages.layout(refused.getCurrentLayout()))
+    assertThat(ProtoConversions.layout(refused.getCurrentLayout()))
         .isEqualTo(Layout.plain(A).withVersion(6));
   }
 

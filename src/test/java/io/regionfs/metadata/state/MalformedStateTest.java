@@ -64,8 +64,8 @@ class MalformedStateTest {
         malformed.add(command);
       }
     }
-    Replica one = new Replica();
-    Replica another = new Replica();
+    MetaReplicaState one = new MetaReplicaState();
+    MetaReplicaState another = new MetaReplicaState();
     for (int i = 0; i < commands.size(); i++) {
       one.apply(commands.get(i));
       one.apply(malformed.get(i));
@@ -78,13 +78,13 @@ class MalformedStateTest {
 
   @Property(edgeCases = EdgeCasesMode.NONE, shrinking = ShrinkingMode.OFF)
   void everyQueryHasAReply(@ForAll("commands") List<Command> commands, @ForAll long seed) {
-    Replica replica = new Replica();
-    commands.forEach(replica::apply);
+    MetaReplicaState replicaState = new MetaReplicaState();
+    commands.forEach(replicaState::apply);
     for (Query.Builder valid : QUERIES) {
       byte[] changed = MutatedBytes.of(valid.build().toByteArray(), seed);
       try {
         Query malformed = Query.parseFrom(changed);
-        assertThat(replica.<Reply>read(names -> names.query(malformed))).isNotNull();
+        assertThat(replicaState.<Reply>read(names -> names.query(malformed))).isNotNull();
       } catch (InvalidProtocolBufferException e) {
         assertThat(changed).isNotEmpty(); // never reaches the state
       }
@@ -94,13 +94,13 @@ class MalformedStateTest {
   @Property(edgeCases = EdgeCasesMode.NONE, shrinking = ShrinkingMode.OFF)
   void aDamagedSnapshotIsRefused(@ForAll("commands") List<Command> commands, @ForAll long seed)
       throws IOException {
-    Replica replica = new Replica();
-    commands.forEach(replica::apply);
-    byte[] snapshot = SnapshotPropertiesTest.snapshot(replica);
+    MetaReplicaState replicaState = new MetaReplicaState();
+    commands.forEach(replicaState::apply);
+    byte[] snapshot = SnapshotPropertiesTest.snapshot(replicaState);
     byte[] damaged = MutatedBytes.of(snapshot, seed);
     try {
       Namespace read = SnapshotReader.read(new ByteArrayInputStream(damaged));
-      assertThat(read.fingerprint()).isEqualTo(SnapshotPropertiesTest.fingerprint(replica));
+      assertThat(read.fingerprint()).isEqualTo(SnapshotPropertiesTest.fingerprint(replicaState));
     } catch (IOException e) {
       assertThat(e).hasMessageContaining("snapshot");
     }

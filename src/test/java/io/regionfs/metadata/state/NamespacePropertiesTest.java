@@ -3,7 +3,7 @@ package io.regionfs.metadata.state;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.state.records.Acl;
 import io.regionfs.metadata.state.records.Inode;
 import io.regionfs.metadata.state.records.Opens;
@@ -155,7 +155,7 @@ class NamespacePropertiesTest {
   }
 
   private static long nanos(io.regionfs.proto.Time time) {
-    return Messages.nanos(time);
+    return ProtoConversions.nanos(time);
   }
 
   @Property(edgeCases = EdgeCasesMode.NONE)

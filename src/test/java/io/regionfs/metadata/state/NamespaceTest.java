@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.base.model.Errno;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.state.records.Xattrs;
 import io.regionfs.net.rpc.RpcTransport;
 import io.regionfs.proto.Attributes;
@@ -116,19 +116,21 @@ class NamespaceTest {
     assertModified(d);
     tree.link(found(d, "f"), d, "g");
     assertModified(d);
-    assertThat(Messages.nanos(tree.attributes(found(d, "f")).getCtime())).isEqualTo(tree.now());
+    assertThat(ProtoConversions.nanos(tree.attributes(found(d, "f")).getCtime()))
+        .isEqualTo(tree.now());
     tree.unlink(d, "f");
     assertModified(d);
     tree.rename(d, "g", ROOT, "g");
     assertModified(d);
     assertModified(ROOT);
-    assertThat(Messages.nanos(tree.attributes(found(ROOT, "g")).getCtime())).isEqualTo(tree.now());
+    assertThat(ProtoConversions.nanos(tree.attributes(found(ROOT, "g")).getCtime()))
+        .isEqualTo(tree.now());
   }
 
   private void assertModified(long inode) {
     Attributes attributes = tree.attributes(inode);
-    assertThat(Messages.nanos(attributes.getMtime())).isEqualTo(tree.now());
-    assertThat(Messages.nanos(attributes.getCtime())).isEqualTo(tree.now());
+    assertThat(ProtoConversions.nanos(attributes.getMtime())).isEqualTo(tree.now());
+    assertThat(ProtoConversions.nanos(attributes.getCtime())).isEqualTo(tree.now());
   }
 
   @Test
@@ -275,10 +277,14 @@ class NamespaceTest {
     long f = inode(tree.file(ROOT, "f"));
     long odd = -1_234_567_891L;
     Reply reply =
-        tree.set(SetAttributes.newBuilder().setInode(f).setMtime(Messages.time(odd)).setMode(-1));
-    assertThat(Messages.nanos(reply.getAttributes().getMtime())).isEqualTo(odd);
+        tree.set(
+            SetAttributes.newBuilder()
+                .setInode(f)
+                .setMtime(ProtoConversions.time(odd))
+                .setMode(-1));
+    assertThat(ProtoConversions.nanos(reply.getAttributes().getMtime())).isEqualTo(odd);
     assertThat(reply.getAttributes().getMode()).isEqualTo(07777);
-    assertThat(Messages.nanos(reply.getAttributes().getCtime())).isEqualTo(tree.now());
+    assertThat(ProtoConversions.nanos(reply.getAttributes().getCtime())).isEqualTo(tree.now());
     SetAttributes.Builder far = SetAttributes.newBuilder().setInode(f);
     far.getAtimeBuilder().setSeconds(Long.MAX_VALUE);
     assertThat(tree.set(far).getAttributes().getAtime().getSeconds()).isGreaterThan(9_000_000_000L);

@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.Layout;
 import io.regionfs.base.model.NodeId;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.state.records.QuotaCheck;
 import io.regionfs.proto.AllowancesQuery;
 import io.regionfs.proto.ChangeLayout;
@@ -49,7 +49,7 @@ class PartAllowancesTest {
     return inode(
         tree.create(
             Tree.creation(parent, name, FileType.FILE_TYPE_FILE)
-                .setLayout(Messages.layout(STRIPED))));
+                .setLayout(ProtoConversions.layout(STRIPED))));
   }
 
   private Reply request(NodeId host, long held, long least) {
@@ -69,7 +69,7 @@ class PartAllowancesTest {
   }
 
   private Layout layout() {
-    return Messages.layout(tree.attributes(file));
+    return ProtoConversions.layout(tree.attributes(file));
   }
 
   private void change(NodeId by, Layout next) {
@@ -77,7 +77,7 @@ class PartAllowancesTest {
         ChangeLayout.newBuilder()
             .setInode(file)
             .setNode(by.value())
-            .setLayout(Messages.layout(next));
+            .setLayout(ProtoConversions.layout(next));
     assertThat(tree.run(Operation.newBuilder().setChangeLayout(change)).getDetail()).isEmpty();
   }
 

@@ -3,7 +3,7 @@ package io.regionfs.metadata.state;
 import static io.regionfs.metadata.state.Tree.bytes;
 
 import com.google.protobuf.ByteString;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.state.records.Acl;
 import io.regionfs.metadata.state.records.AclTest;
 import io.regionfs.proto.AddReplica;
@@ -120,7 +120,7 @@ final class RandomCommands {
             operations(), stamps, Arbitraries.of(0L, 0L, 0L, 7L, -8L), sequences, NUMBER)
         .as((operation, stamp, client, sequence, back) ->
             Command.newBuilder()
-                .setStamp(Messages.time(stamp))
+                .setStamp(ProtoConversions.time(stamp))
                 .setClientId(client)
                 .setSequence(client == 0 ? 0 : sequence)
                 .setAcknowledged(client == 0 ? 0 : Math.max(0, sequence - 3 - back))
@@ -276,7 +276,8 @@ final class RandomCommands {
   }
 
   private static Arbitrary<Time> times() {
-    return Arbitraries.of(-1, 0, 1, 40).map(seconds -> Messages.time(100 * HOUR + seconds * HOUR));
+    return Arbitraries.of(-1, 0, 1, 40)
+        .map(seconds -> ProtoConversions.time(100 * HOUR + seconds * HOUR));
   }
 
   private static Arbitrary<Settle> values() {

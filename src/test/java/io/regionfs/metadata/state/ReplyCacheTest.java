@@ -4,7 +4,7 @@ import static io.regionfs.metadata.state.Tree.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.model.Errno;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.EndSessions;
 import io.regionfs.proto.FileType;
@@ -96,7 +96,7 @@ class ReplyCacheTest {
   void aSessionEndsOnlyByCommand() {
     run(creation(5, 1, 0));
     tree.unlink(ROOT, "f1");
-    run(creation(6, 2, 0).setStamp(Messages.time(DAY_SECONDS * 2 * 1_000_000_000L)));
+    run(creation(6, 2, 0).setStamp(ProtoConversions.time(DAY_SECONDS * 2 * 1_000_000_000L)));
     assertThat(tree.namespace.clients()).containsExactly(5L, 6L);
     assertThat(tree.namespace.replyCache().lastHeard(5))
         .isPositive()

@@ -29,11 +29,11 @@ class SnapshotPropertiesTest {
   /** Applies a command with every slice that is written. */
   private static final class Meanwhile extends OutputStream {
     private final ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    private final Replica replica;
+    private final MetaReplicaState replicaState;
     private final Queue<Command> commands;
 
-    private Meanwhile(Replica replica, List<Command> commands) {
-      this.replica = replica;
+    private Meanwhile(MetaReplicaState replicaState, List<Command> commands) {
+      this.replicaState = replicaState;
       this.commands = new ArrayDeque<>(commands);
     }
 
@@ -47,22 +47,22 @@ class SnapshotPropertiesTest {
       bytes.write(slice, offset, length);
       Command next = commands.poll();
       if (next != null) {
-        replica.apply(next);
+        replicaState.apply(next);
       }
     }
   }
 
-  private static void apply(Replica replica, Iterable<Command> commands) {
-    commands.forEach(replica::apply);
+  private static void apply(MetaReplicaState replicaState, Iterable<Command> commands) {
+    commands.forEach(replicaState::apply);
   }
 
-  static long fingerprint(Replica replica) {
-    return replica.read(Namespace::fingerprint);
+  static long fingerprint(MetaReplicaState replicaState) {
+    return replicaState.read(Namespace::fingerprint);
   }
 
-  static byte[] snapshot(Replica replica) throws IOException {
+  static byte[] snapshot(MetaReplicaState replicaState) throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (Replica.Snapshot snapshot = replica.snapshot()) {
+    try (MetaReplicaState.Snapshot snapshot = replicaState.snapshot()) {
       snapshot.writeTo(bytes);
     }
     return bytes.toByteArray();
@@ -74,23 +74,23 @@ class SnapshotPropertiesTest {
       @ForAll("commands") List<Command> meanwhile,
       @ForAll @IntRange(min = 1, max = 4) int slice)
       throws IOException {
-    Replica replica = new Replica();
-    apply(replica, before);
-    long begun = fingerprint(replica);
-    byte[] still = snapshot(replica);
-    Meanwhile out = new Meanwhile(replica, meanwhile);
-    try (Replica.Snapshot snapshot = replica.snapshot(slice)) {
+    MetaReplicaState replicaState = new MetaReplicaState();
+    apply(replicaState, before);
+    long begun = fingerprint(replicaState);
+    byte[] still = snapshot(replicaState);
+    Meanwhile out = new Meanwhile(replicaState, meanwhile);
+    try (MetaReplicaState.Snapshot snapshot = replicaState.snapshot(slice)) {
       snapshot.writeTo(out);
     }
-    apply(replica, out.commands);
+    apply(replicaState, out.commands);
 
-    Replica restored = new Replica();
+    MetaReplicaState restored = new MetaReplicaState();
     restored.restore(new ByteArrayInputStream(out.bytes.toByteArray()));
     assertThat(fingerprint(restored)).isEqualTo(begun);
     assertThat(snapshot(restored)).as("the same bytes as without commands").isEqualTo(still);
     apply(restored, meanwhile);
-    assertThat(fingerprint(restored)).as("snapshot and tail").isEqualTo(fingerprint(replica));
-    assertThat(snapshot(restored)).isEqualTo(snapshot(replica));
+    assertThat(fingerprint(restored)).as("snapshot and tail").isEqualTo(fingerprint(replicaState));
+    assertThat(snapshot(restored)).isEqualTo(snapshot(replicaState));
   }
 
   @Property(edgeCases = EdgeCasesMode.NONE)
@@ -99,21 +99,21 @@ class SnapshotPropertiesTest {
       @ForAll @IntRange(min = 0, max = 1_000_000) int where,
       @ForAll @IntRange(min = 1, max = 255) int flip)
       throws IOException {
-    Replica replica = new Replica();
-    apply(replica, commands);
-    byte[] good = snapshot(replica);
-    long before = fingerprint(replica);
+    MetaReplicaState replicaState = new MetaReplicaState();
+    apply(replicaState, commands);
+    byte[] good = snapshot(replicaState);
+    long before = fingerprint(replicaState);
     int at = where % good.length;
     byte[] flipped = good.clone();
     flipped[at] ^= (byte) flip;
-    assertRefused(replica, flipped);
-    assertRefused(replica, Arrays.copyOf(good, at));
-    assertRefused(replica, Arrays.copyOf(good, good.length + 1));
-    assertThat(fingerprint(replica)).isEqualTo(before);
+    assertRefused(replicaState, flipped);
+    assertRefused(replicaState, Arrays.copyOf(good, at));
+    assertRefused(replicaState, Arrays.copyOf(good, good.length + 1));
+    assertThat(fingerprint(replicaState)).isEqualTo(before);
   }
 
-  private static void assertRefused(Replica replica, byte[] bytes) {
-    assertThatThrownBy(() -> replica.restore(new ByteArrayInputStream(bytes)))
+  private static void assertRefused(MetaReplicaState replicaState, byte[] bytes) {
+    assertThatThrownBy(() -> replicaState.restore(new ByteArrayInputStream(bytes)))
         .isInstanceOf(IOException.class)
         .hasMessageStartingWith("the snapshot ");
   }

@@ -4,7 +4,7 @@ import static io.regionfs.metadata.state.Tree.ROOT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Dropped;
 import io.regionfs.proto.FileType;
@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 class SnapshotTest {
   private static final int FILES = 3_000;
 
-  private final Replica replica = new Replica();
+  private final MetaReplicaState replicaState = new MetaReplicaState();
   private long inodes = ROOT;
 
   private static Operation create(String name) {
@@ -35,9 +35,9 @@ class SnapshotTest {
   }
 
   private void apply(Operation operation) {
-    replica.apply(
+    replicaState.apply(
         Command.newBuilder()
-            .setStamp(Messages.time(++inodes * 1000))
+            .setStamp(ProtoConversions.time(++inodes * 1000))
             .setOperation(operation)
             .build());
   }
@@ -49,21 +49,21 @@ class SnapshotTest {
   }
 
   private long fingerprint() {
-    return replica.read(Namespace::fingerprint);
+    return replicaState.read(Namespace::fingerprint);
   }
 
   @Test
   void onlyOneIsWrittenAtATime() {
-    Replica.Snapshot first = replica.snapshot();
-    assertThatThrownBy(replica::snapshot).isInstanceOf(IllegalStateException.class);
+    MetaReplicaState.Snapshot first = replicaState.snapshot();
+    assertThatThrownBy(replicaState::snapshot).isInstanceOf(IllegalStateException.class);
     first.close();
     first.close();
-    replica.snapshot().close();
+    replicaState.snapshot().close();
   }
 
   @Test
   void aSnapshotThatWasGivenUpIsNotWritten() {
-    Replica.Snapshot given = replica.snapshot();
+    MetaReplicaState.Snapshot given = replicaState.snapshot();
     given.close();
     assertThatThrownBy(() -> given.writeTo(OutputStream.nullOutputStream()))
         .isInstanceOf(IOException.class)
@@ -76,7 +76,7 @@ class SnapshotTest {
     fill();
     long before = fingerprint();
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (Replica.Snapshot snapshot = replica.snapshot()) {
+    try (MetaReplicaState.Snapshot snapshot = replicaState.snapshot()) {
       for (int i = 0; i < FILES; i++) {
         Remove remove = Remove.newBuilder().setParent(ROOT).setName(Tree.bytes("f" + i)).build();
         apply(Operation.newBuilder().setRemove(remove).build());
@@ -85,9 +85,10 @@ class SnapshotTest {
       snapshot.writeTo(bytes);
     }
     long after = fingerprint();
-    replica.restore(new ByteArrayInputStream(bytes.toByteArray()));
+    replicaState.restore(new ByteArrayInputStream(bytes.toByteArray()));
     assertThat(fingerprint()).isEqualTo(before).isNotEqualTo(after);
-    assertThat(replica.<Integer>read(namespace -> namespace.inodes().count())).isEqualTo(FILES + 1);
+    assertThat(replicaState.<Integer>read(namespace -> namespace.inodes().count()))
+        .isEqualTo(FILES + 1);
   }
 
   @Test
@@ -96,7 +97,7 @@ class SnapshotTest {
     remove(0, 2_000);
     long before = fingerprint();
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (Replica.Snapshot snapshot = replica.snapshot()) {
+    try (MetaReplicaState.Snapshot snapshot = replicaState.snapshot()) {
       remove(2_000, FILES);
       Dropped.Builder dropped = Dropped.newBuilder().setNode(Tree.HOME);
       for (long inode = 1; inode < FILES; inode += 3) {
@@ -105,9 +106,9 @@ class SnapshotTest {
       apply(Operation.newBuilder().setDropped(dropped).build());
       snapshot.writeTo(bytes);
     }
-    replica.restore(new ByteArrayInputStream(bytes.toByteArray()));
+    replicaState.restore(new ByteArrayInputStream(bytes.toByteArray()));
     assertThat(fingerprint()).isEqualTo(before);
-    List<Long> dead = replica.read(namespace -> namespace.inodes().dead(Tree.HOME, FILES));
+    List<Long> dead = replicaState.read(namespace -> namespace.inodes().dead(Tree.HOME, FILES));
     assertThat(dead).hasSize(2_000);
   }
 
@@ -118,22 +119,22 @@ class SnapshotTest {
       apply(Tree.joining("n" + node, node));
     }
     apply(create("f"));
-    long file = replica.<Long>read(Namespace::lastInode);
+    long file = replicaState.<Long>read(Namespace::lastInode);
     SetCopies copies =
         SetCopies.newBuilder().setInode(file).setHome(Tree.HOME).addCopies(2).addCopies(3).build();
     apply(Operation.newBuilder().setSetCopies(copies).build());
     long before = fingerprint();
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (Replica.Snapshot snapshot = replica.snapshot()) {
+    try (MetaReplicaState.Snapshot snapshot = replicaState.snapshot()) {
       Remove remove = Remove.newBuilder().setParent(ROOT).setName(Tree.bytes("f")).build();
       apply(Operation.newBuilder().setRemove(remove).build());
       Dropped dropped = Dropped.newBuilder().setNode(2).addInodes(file).build();
       apply(Operation.newBuilder().setDropped(dropped).build());
       snapshot.writeTo(bytes);
     }
-    List<Long> dead = replica.read(namespace -> namespace.inodes().dead(3, FILES));
+    List<Long> dead = replicaState.read(namespace -> namespace.inodes().dead(3, FILES));
     assertThat(dead).containsExactly(file);
-    replica.restore(new ByteArrayInputStream(bytes.toByteArray()));
+    replicaState.restore(new ByteArrayInputStream(bytes.toByteArray()));
     assertThat(fingerprint()).isEqualTo(before);
   }
 
@@ -145,20 +146,20 @@ class SnapshotTest {
     long file = locks.file("f");
     locks.lock(file, 1, 1, LockKind.LOCK_KIND_EXCLUSIVE, 0, 9, 0);
     locks.lock(file, 2, 1, LockKind.LOCK_KIND_SHARED, 5, 20, 7);
-    tree.history.forEach(replica::apply);
+    tree.history.forEach(replicaState::apply);
     long before = fingerprint();
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     int done = tree.history.size();
-    try (Replica.Snapshot snapshot = replica.snapshot()) {
+    try (MetaReplicaState.Snapshot snapshot = replicaState.snapshot()) {
       locks.lock(file, 1, 1, LockKind.LOCK_KIND_UNLOCK, 0, 9, 0);
-      tree.history.subList(done, tree.history.size()).forEach(replica::apply);
+      tree.history.subList(done, tree.history.size()).forEach(replicaState::apply);
       snapshot.writeTo(bytes);
     }
     long after = fingerprint();
-    replica.restore(new ByteArrayInputStream(bytes.toByteArray()));
+    replicaState.restore(new ByteArrayInputStream(bytes.toByteArray()));
     assertThat(fingerprint()).isEqualTo(before).isNotEqualTo(after);
-    assertThat(replica.<Integer>read(LockTable::total)).isEqualTo(2);
-    tree.history.subList(done, tree.history.size()).forEach(replica::apply);
+    assertThat(replicaState.<Integer>read(LockTable::total)).isEqualTo(2);
+    tree.history.subList(done, tree.history.size()).forEach(replicaState::apply);
     assertThat(fingerprint()).isEqualTo(after);
   }
 
@@ -174,7 +175,7 @@ class SnapshotTest {
     long empty = fingerprint();
     fill();
     assertThat(fingerprint()).isNotEqualTo(empty);
-    replica.reset();
+    replicaState.reset();
     assertThat(fingerprint()).isEqualTo(empty);
   }
 
@@ -184,12 +185,12 @@ class SnapshotTest {
     fill();
     long before = fingerprint();
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (Replica.Snapshot snapshot = replica.snapshot()) {
-      replica.reset();
+    try (MetaReplicaState.Snapshot snapshot = replicaState.snapshot()) {
+      replicaState.reset();
       apply(create("other"));
       snapshot.writeTo(bytes);
     }
-    replica.restore(new ByteArrayInputStream(bytes.toByteArray()));
+    replicaState.restore(new ByteArrayInputStream(bytes.toByteArray()));
     assertThat(fingerprint()).isEqualTo(before);
   }
 
@@ -200,14 +201,14 @@ class SnapshotTest {
         .setHeader(SnapshotHeader.newBuilder().setVersion(9))
         .build()
         .writeDelimitedTo(bytes);
-    assertThatThrownBy(() -> replica.restore(new ByteArrayInputStream(bytes.toByteArray())))
+    assertThatThrownBy(() -> replicaState.restore(new ByteArrayInputStream(bytes.toByteArray())))
         .isInstanceOf(IOException.class)
         .hasMessage("the snapshot has format version 9, this program reads version 2");
   }
 
   @Test
   void anEmptyFileIsCutOff() {
-    assertThatThrownBy(() -> replica.restore(new ByteArrayInputStream(new byte[0])))
+    assertThatThrownBy(() -> replicaState.restore(new ByteArrayInputStream(new byte[0])))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("cut off after 0 records");
   }

@@ -3,7 +3,7 @@ package io.regionfs.metadata.state;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.model.Layout;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.state.records.Inode;
 import io.regionfs.metadata.state.records.InodeTable;
 import io.regionfs.proto.ChangeLayout;
@@ -32,7 +32,7 @@ class StateBeforeLayoutsTest {
   private final List<ByteArrayInputStream> snapshots = new ArrayList<>();
 
   private final List<List<Step>> rounds = new ArrayList<>();
-  private final Replica replica = new Replica();
+  private final MetaReplicaState replicaState = new MetaReplicaState();
 
   @BeforeEach
   void read() throws IOException {
@@ -55,7 +55,7 @@ class StateBeforeLayoutsTest {
 
   private byte[] snapshot() throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (Replica.Snapshot snapshot = replica.snapshot()) {
+    try (MetaReplicaState.Snapshot snapshot = replicaState.snapshot()) {
       snapshot.writeTo(bytes);
     }
     return bytes.toByteArray();
@@ -63,7 +63,7 @@ class StateBeforeLayoutsTest {
 
   private List<Inode> inodes() {
     List<Inode> all = new ArrayList<>();
-    InodeTable table = replica.read(names -> names.inodes().table());
+    InodeTable table = replicaState.read(names -> names.inodes().table());
     for (Inode one = table.after(Tree.ROOT); one != null; one = table.after(one.id)) {
       all.add(one);
     }
@@ -74,10 +74,10 @@ class StateBeforeLayoutsTest {
   @Test
   void repliesFingerprintsAndSnapshotsAreWhatTheyWere() throws IOException {
     for (int round = 0; round < rounds.size(); round++) {
-      replica.restore(snapshots.get(round));
+      replicaState.restore(snapshots.get(round));
       for (Step step : rounds.get(round)) {
-        assertThat(replica.apply(step.command)).as("%s", step.command).isEqualTo(step.reply);
-        long fingerprint = replica.read(Namespace::fingerprint);
+        assertThat(replicaState.apply(step.command)).as("%s", step.command).isEqualTo(step.reply);
+        long fingerprint = replicaState.read(Namespace::fingerprint);
         assertThat(fingerprint).as("%s", step.command).isEqualTo(step.fingerprint);
       }
       ByteArrayInputStream next = snapshots.get(round + 1);
@@ -88,19 +88,21 @@ class StateBeforeLayoutsTest {
 
   @Test
   void oldFilesGetVersionsWithTheirFirstChange() throws IOException {
-    replica.restore(snapshots.get(rounds.size()));
+    replicaState.restore(snapshots.get(rounds.size()));
     List<Layout> before = inodes().stream().map(Inode::layout).toList();
     assertThat(before).anyMatch(Layout::isStriped).anyMatch(one -> one.part(0).hasBackups());
     for (Inode file : inodes()) {
       ChangeLayout.Builder same =
-          ChangeLayout.newBuilder().setInode(file.id).setLayout(Messages.layout(file.layout()));
+          ChangeLayout.newBuilder()
+              .setInode(file.id)
+              .setLayout(ProtoConversions.layout(file.layout()));
       Operation.Builder operation = Operation.newBuilder().setChangeLayout(same);
-      Tree.inode(replica.apply(Command.newBuilder().setOperation(operation).build()));
+      Tree.inode(replicaState.apply(Command.newBuilder().setOperation(operation).build()));
     }
     byte[] upgraded = snapshot();
     assertThat(new String(upgraded, StandardCharsets.ISO_8859_1))
         .doesNotContain("regionfs.copies", "regionfs.stripes");
-    replica.restore(new ByteArrayInputStream(upgraded));
+    replicaState.restore(new ByteArrayInputStream(upgraded));
     assertThat(inodes().stream().map(Inode::layout))
         .isEqualTo(before.stream().map(one -> one.withVersion(1)).toList());
   }

@@ -2,7 +2,7 @@ package io.regionfs.metadata.state;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.base.model.Errno;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.Attributes;
 import io.regionfs.proto.Close;
@@ -51,7 +51,7 @@ public final class Tree {
   public Reply run(Operation.Builder operation) {
     Command.Builder command =
         Command.newBuilder()
-            .setStamp(Messages.time(++seconds * 1_000_000_000L))
+            .setStamp(ProtoConversions.time(++seconds * 1_000_000_000L))
             .setRevision(revision)
             .setOperation(operation);
     if (operation.hasCreate()) {
@@ -215,8 +215,8 @@ public final class Tree {
     return Settle.newBuilder()
         .setInode(inode)
         .setSize(size)
-        .setMtime(Messages.time(time))
-        .setCtime(Messages.time(time));
+        .setMtime(ProtoConversions.time(time))
+        .setCtime(ProtoConversions.time(time));
   }
 
   /** A host that joins. */

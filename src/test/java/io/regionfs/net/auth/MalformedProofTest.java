@@ -16,7 +16,7 @@ class MalformedProofTest {
   private static final InetSocketAddress CLIENT = new InetSocketAddress("10.0.0.2", 1);
 
   private final ClusterSecret secret = Secrets.fresh();
-  private final ServerProof server = new ServerProof(secret, Purpose.CALLS, SERVER);
+  private final ServerProof server = new ServerProof(secret, ConnectionPurpose.CALLS, SERVER);
 
   @Property(shrinking = ShrinkingMode.OFF)
   void noneIsAdmitted(@ForAll long seed) throws IOException {
@@ -36,6 +36,7 @@ class MalformedProofTest {
   }
 
   private byte[] proof(byte[] challenge) throws IOException {
-    return ClientProof.answer(secret, Purpose.CALLS, challenge, SERVER, new byte[0]).message();
+    return ClientProof.answer(secret, ConnectionPurpose.CALLS, challenge, SERVER, new byte[0])
+        .message();
   }
 }

@@ -26,7 +26,7 @@ class ServerProofTest {
   private final ServerProof server = server(secret, SERVER);
 
   private ServerProof server(ClusterSecret known, InetSocketAddress address) {
-    return new ServerProof(known, Purpose.MEMORY, address, nanos::get);
+    return new ServerProof(known, ConnectionPurpose.MEMORY, address, nanos::get);
   }
 
   private static byte[] challenge(ServerProof from, InetAddress client) {
@@ -37,7 +37,7 @@ class ServerProofTest {
   }
 
   private static ClientProof proof(ClusterSecret known, byte[] challenge) throws IOException {
-    return ClientProof.answer(known, Purpose.MEMORY, challenge, SERVER, PAYLOAD);
+    return ClientProof.answer(known, ConnectionPurpose.MEMORY, challenge, SERVER, PAYLOAD);
   }
 
   private static void isRefused(ServerProof by, byte[] message, InetAddress client, String why) {
@@ -93,10 +93,12 @@ class ServerProofTest {
     byte[] challenge = challenge(server, CLIENT);
     byte[] message = proof(secret, challenge).message();
     isRefused(server, message, OTHER, "secret files");
-    ClientProof calls = ClientProof.answer(secret, Purpose.CALLS, challenge, SERVER, PAYLOAD);
+    ClientProof calls =
+        ClientProof.answer(secret, ConnectionPurpose.CALLS, challenge, SERVER, PAYLOAD);
     isRefused(server, calls.message(), CLIENT, "secret files");
     InetSocketAddress between = new InetSocketAddress("10.0.0.3", 7470);
-    ClientProof misled = ClientProof.answer(secret, Purpose.MEMORY, challenge, between, PAYLOAD);
+    ClientProof misled =
+        ClientProof.answer(secret, ConnectionPurpose.MEMORY, challenge, between, PAYLOAD);
     isRefused(server, misled.message(), CLIENT, "secret files");
     isRefused(server(secret, SERVER), message, CLIENT, "too late"); // it was started again
   }
@@ -175,9 +177,10 @@ class ServerProofTest {
     assertThat(admissionOf(cluster, ofCluster).isReadOnly()).isFalse();
     connects(ofCluster, reader);
 
-    ServerProof log = new ServerProof(cluster, Purpose.LOG, SERVER);
+    ServerProof log = new ServerProof(cluster, ConnectionPurpose.LOG, SERVER);
     byte[] message =
-        ClientProof.answer(reader, Purpose.LOG, challenge(log, CLIENT), SERVER, PAYLOAD).message();
+        ClientProof.answer(reader, ConnectionPurpose.LOG, challenge(log, CLIENT), SERVER, PAYLOAD)
+            .message();
     isRefused(log, message, CLIENT, "compare the secret files");
   }
 
@@ -190,7 +193,7 @@ class ServerProofTest {
         reader, proof(cluster, challenge(reader, CLIENT)).message(), CLIENT, "compare the secret");
     ClientProof proof =
         ClientProof.answerReadOnlyHost(
-            cluster, Purpose.MEMORY, challenge(reader, CLIENT), SERVER, PAYLOAD);
+            cluster, ConnectionPurpose.MEMORY, challenge(reader, CLIENT), SERVER, PAYLOAD);
     ServerProof.Admission admission =
         Objects.requireNonNull(reader.answer(proof.message(), CLIENT).admission());
     assertThat(admission.isReadOnly()).isFalse();

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.base.model.Errno;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.rpc.RpcException.Outcome;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Piece;
@@ -142,7 +142,7 @@ public abstract class RpcContract {
     if (address == 0) {
       responder.reply(Reply.newBuilder().setValue(bytes).build());
     } else {
-      Memory.put(address, bytes.toByteArray(), 0, length);
+      RawMemory.put(address, bytes.toByteArray(), 0, length);
       responder.reply(Reply.newBuilder().setDetail("payload").build());
     }
   }
@@ -153,7 +153,7 @@ public abstract class RpcContract {
 
   protected static ByteString bytesOf(Payload payload, int length) {
     byte[] bytes = new byte[length];
-    Memory.get(payload.address(), bytes, 0, length);
+    RawMemory.get(payload.address(), bytes, 0, length);
     return ByteString.copyFrom(bytes);
   }
 

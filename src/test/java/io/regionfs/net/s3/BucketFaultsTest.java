@@ -33,8 +33,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 @Tag("slow")
 class BucketFaultsTest {
-  private static final Patience SHORT_AT_FIRST =
-      new Patience(Duration.ofMillis(250), 10, Duration.ofMinutes(1));
+  private static final RetryPolicy SHORT_AT_FIRST =
+      new RetryPolicy(Duration.ofMillis(250), 10, Duration.ofMinutes(1));
 
   private final MockBucket server = new MockBucket();
   private final Bucket bucket =

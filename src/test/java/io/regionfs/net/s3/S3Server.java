@@ -3,7 +3,7 @@ package io.regionfs.net.s3;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.regionfs.base.posix.ShellWords;
+import io.regionfs.base.posix.ShellQuoting;
 import io.regionfs.testing.Ports;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -57,9 +57,9 @@ public final class S3Server implements AutoCloseable {
 
   /** A line of bash that defines the functions of s3.sh, for hosts that are namespaces. */
   public static String shellFunctions() {
-    return ShellWords.command("export", "S3_SERVER=" + program())
+    return ShellQuoting.command("export", "S3_SERVER=" + program())
         + "; "
-        + ShellWords.command(
+        + ShellQuoting.command(
             "source", Path.of("src/test/resources/io/regionfs/s3.sh").toAbsolutePath());
   }
 

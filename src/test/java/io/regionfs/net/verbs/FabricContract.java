@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.verbs.TransferException.Reason;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -71,7 +71,7 @@ public abstract class FabricContract {
     borrower.close();
     await(() -> listener.connections() == 0);
     home.close();
-    allocations.forEach(Memory::free);
+    allocations.forEach(RawMemory::free);
     await(() -> Thread.getAllStackTraces().keySet().stream().noneMatch(FabricContract::ours));
   }
 
@@ -80,8 +80,8 @@ public abstract class FabricContract {
   }
 
   private long allocate(long bytes) {
-    long address = Memory.allocate(bytes);
-    Memory.fill(address, bytes, (byte) 0);
+    long address = RawMemory.allocate(bytes);
+    RawMemory.fill(address, bytes, (byte) 0);
     allocations.add(address);
     return address;
   }
@@ -127,13 +127,13 @@ public abstract class FabricContract {
 
   private static void fillWith(long address, int length, int seed) {
     for (int i = 0; i < length; i++) {
-      Memory.putByte(address + i, (byte) (seed * 31 + i * 7 + (i >> 8)));
+      RawMemory.putByte(address + i, (byte) (seed * 31 + i * 7 + (i >> 8)));
     }
   }
 
   private static byte[] bytes(long address, int length) {
     byte[] copy = new byte[length];
-    Memory.get(address, copy, 0, length);
+    RawMemory.get(address, copy, 0, length);
     return copy;
   }
 
@@ -144,11 +144,11 @@ public abstract class FabricContract {
       for (int i = 0; i < Batch.MAX_OPERATIONS; i++) {
         // Each source crosses a page boundary, for which some devices need two requests.
         long source = (local.address() & -4096) + 4096L * (i + 2) - 4;
-        Memory.putLong(source, -i);
+        RawMemory.putLong(source, -i);
         batch.write(source, local.localKey(), remote.remoteAddress(), remote.remoteKey(), 8);
       }
       connection.execute(batch, LONG);
-      assertThat(Memory.getLongVolatile(remote.address())).isEqualTo(1 - Batch.MAX_OPERATIONS);
+      assertThat(RawMemory.getLongVolatile(remote.address())).isEqualTo(1 - Batch.MAX_OPERATIONS);
     }
   }
 
@@ -192,7 +192,7 @@ public abstract class FabricContract {
       for (int length : new int[] {65_536, 2 << 20, 3_000_001, (int) bytes}) {
         for (int offset : new int[] {0, 1, 4096, 12_345}) {
           int count = (int) Math.min(length, bytes - offset);
-          Memory.fill(target, bytes, (byte) 0);
+          RawMemory.fill(target, bytes, (byte) 0);
           batch.clear();
           batch.read(target, into.localKey(), lent.remoteAddress() + offset, lent.remoteKey(), 10);
           batch.read(
@@ -238,7 +238,7 @@ public abstract class FabricContract {
   }
 
   private boolean hasAtomics() {
-    return home.limits().atomics() != Atomics.NONE;
+    return home.limits().atomics() != AtomicCapability.NONE;
   }
 
   private void add(Batch batch, long at, long delta) {
@@ -276,8 +276,8 @@ public abstract class FabricContract {
     }
     long before = 0x0102030405060708L;
     long after = 0xf1f2f3f4f5f6f7f8L;
-    Memory.putLong(remote.address(), before);
-    Memory.putLong(remote.address() + 8, before);
+    RawMemory.putLong(remote.address(), before);
+    RawMemory.putLong(remote.address() + 8, before);
     try (Connection connection = connect()) {
       Batch batch = connection.newBatch();
       batch.compareAndSwap(
@@ -290,10 +290,10 @@ public abstract class FabricContract {
       add(batch, 8, 0x0000010000000001L);
       connection.execute(batch, LONG);
     }
-    assertThat(Memory.getLong(local.address())).isEqualTo(before);
-    assertThat(Memory.getLong(remote.address())).isEqualTo(after);
-    assertThat(Memory.getLong(local.address() + 8)).isEqualTo(before);
-    assertThat(Memory.getLong(remote.address() + 8)).isEqualTo(0x0102040405060709L);
+    assertThat(RawMemory.getLong(local.address())).isEqualTo(before);
+    assertThat(RawMemory.getLong(remote.address())).isEqualTo(after);
+    assertThat(RawMemory.getLong(local.address() + 8)).isEqualTo(before);
+    assertThat(RawMemory.getLong(remote.address() + 8)).isEqualTo(0x0102040405060709L);
   }
 
   @Test
@@ -313,10 +313,10 @@ public abstract class FabricContract {
               batch.fetchAndAdd(
                   answer, local.localKey(), remote.remoteAddress(), remote.remoteKey(), 1);
               connection.execute(batch, LONG);
-              long old = Memory.getLong(remote.address() + 8);
-              Memory.putLong(answer, old + 1);
-              while (Memory.getLong(answer) != old) {
-                old = Memory.getLong(remote.address() + 8);
+              long old = RawMemory.getLong(remote.address() + 8);
+              RawMemory.putLong(answer, old + 1);
+              while (RawMemory.getLong(answer) != old) {
+                old = RawMemory.getLong(remote.address() + 8);
                 batch.clear();
                 batch.compareAndSwap(
                     answer,
@@ -330,8 +330,8 @@ public abstract class FabricContract {
             }
           }
         });
-    assertThat(Memory.getLong(remote.address())).isEqualTo(4 * rounds);
-    assertThat(Memory.getLong(remote.address() + 8)).isEqualTo(4 * rounds);
+    assertThat(RawMemory.getLong(remote.address())).isEqualTo(4 * rounds);
+    assertThat(RawMemory.getLong(remote.address() + 8)).isEqualTo(4 * rounds);
   }
 
   @Test
@@ -339,7 +339,7 @@ public abstract class FabricContract {
     if (refusesAtomics()) {
       return;
     }
-    boolean global = home.limits().atomics() == Atomics.GLOBAL;
+    boolean global = home.limits().atomics() == AtomicCapability.GLOBAL;
     int rounds = 1000;
     inThreads(
         2,
@@ -348,7 +348,7 @@ public abstract class FabricContract {
             Batch batch = connection.newBatch();
             for (int i = 0; i < rounds; i++) {
               if (thread == 0 && global) {
-                Memory.getAndAddLong(remote.address(), 1);
+                RawMemory.getAndAddLong(remote.address(), 1);
               } else {
                 batch.clear();
                 batch.fetchAndAdd(
@@ -362,7 +362,7 @@ public abstract class FabricContract {
             }
           }
         });
-    assertThat(Memory.getLong(remote.address())).isEqualTo(2 * rounds);
+    assertThat(RawMemory.getLong(remote.address())).isEqualTo(2 * rounds);
   }
 
   @Test
@@ -372,7 +372,7 @@ public abstract class FabricContract {
     }
     try (Connection connection = connect()) {
       Batch batch = connection.newBatch();
-      Memory.putLong(remote.address() + 64, 40);
+      RawMemory.putLong(remote.address() + 64, 40);
       batch.fetchAndAdd(
           local.address(), local.localKey(), remote.remoteAddress() + 64, remote.remoteKey(), 2);
       batch.compareAndSwap(
@@ -390,10 +390,10 @@ public abstract class FabricContract {
           42,
           1);
       connection.execute(batch, LONG);
-      assertThat(Memory.getLong(local.address())).isEqualTo(40);
-      assertThat(Memory.getLong(local.address() + 8)).isEqualTo(42);
-      assertThat(Memory.getLong(local.address() + 16)).isEqualTo(-7);
-      assertThat(Memory.getLong(remote.address() + 64)).isEqualTo(-7);
+      assertThat(RawMemory.getLong(local.address())).isEqualTo(40);
+      assertThat(RawMemory.getLong(local.address() + 8)).isEqualTo(42);
+      assertThat(RawMemory.getLong(local.address() + 16)).isEqualTo(-7);
+      assertThat(RawMemory.getLong(remote.address() + 64)).isEqualTo(-7);
     }
   }
 
@@ -402,9 +402,9 @@ public abstract class FabricContract {
     try (Connection connection = connect()) {
       Batch batch = connection.newBatch();
       for (int round = 0; round < 200; round++) {
-        Memory.putLong(remote.address(), -1);
+        RawMemory.putLong(remote.address(), -1);
         for (int i = 0; i < 5; i++) {
-          Memory.putLong(local.address() + 8 * i, 1000L * round + i);
+          RawMemory.putLong(local.address() + 8 * i, 1000L * round + i);
         }
         batch.clear();
         for (int i = 0; i < 5; i++) {
@@ -423,7 +423,7 @@ public abstract class FabricContract {
         }
         connection.execute(batch, LONG);
         for (int i = 0; i < 5; i++) {
-          assertThat(Memory.getLong(local.address() + 100 + 8 * i)).isEqualTo(1000L * round + i);
+          assertThat(RawMemory.getLong(local.address() + 100 + 8 * i)).isEqualTo(1000L * round + i);
         }
       }
     }
@@ -478,13 +478,13 @@ public abstract class FabricContract {
   @Test
   void memoryForReadingIsNotWritten() throws Exception {
     try (RegisteredMemory readable = home.register(allocate(4096), 4096, Access.REMOTE_READ)) {
-      Memory.putLong(readable.address(), 99);
+      RawMemory.putLong(readable.address(), 99);
       try (Connection connection = connect()) {
         Batch batch = connection.newBatch();
         batch.read(
             local.address(), local.localKey(), readable.remoteAddress(), readable.remoteKey(), 8);
         connection.execute(batch, LONG);
-        assertThat(Memory.getLong(local.address())).isEqualTo(99);
+        assertThat(RawMemory.getLong(local.address())).isEqualTo(99);
         batch.clear();
         batch.write(
             local.address(), local.localKey(), readable.remoteAddress(), readable.remoteKey(), 8);
@@ -498,7 +498,7 @@ public abstract class FabricContract {
           isRefused(connection, batch);
         }
       }
-      assertThat(Memory.getLong(readable.address())).isEqualTo(99);
+      assertThat(RawMemory.getLong(readable.address())).isEqualTo(99);
     }
   }
 
@@ -562,15 +562,15 @@ public abstract class FabricContract {
         Batch batch = connection.newBatch();
         batch.write(
             local.address(), local.localKey(), before.remoteAddress(), before.remoteKey(), 8);
-        Memory.putLong(local.address(), -1);
+        RawMemory.putLong(local.address(), -1);
         connection.execute(batch, LONG);
-        assertThat(Memory.getLong(address)).isEqualTo(-1);
+        assertThat(RawMemory.getLong(address)).isEqualTo(-1);
         before.close();
-        Memory.putLong(address, round);
+        RawMemory.putLong(address, round);
         try (RegisteredMemory after = home.register(address, bytes, Access.REMOTE_WRITE)) {
           assertThat(after.remoteAddress()).isNotEqualTo(before.remoteAddress());
           isRefused(connection, batch);
-          assertThat(Memory.getLong(address)).isEqualTo(round);
+          assertThat(RawMemory.getLong(address)).isEqualTo(round);
         }
       }
     }
@@ -695,7 +695,7 @@ public abstract class FabricContract {
               batch.clear();
               write(batch, at, length);
               connection.execute(batch, LONG);
-              Memory.fill(local.address() + at, length, (byte) 0);
+              RawMemory.fill(local.address() + at, length, (byte) 0);
               batch.clear();
               read(batch, at, length);
               connection.execute(batch, LONG);
@@ -775,7 +775,8 @@ public abstract class FabricContract {
             }
           });
       for (int k = 0; k < Batch.MAX_OPERATIONS; k++) {
-        assertThat(Memory.getLong(remote.address() + 8 * k)).isEqualTo(hasAtomics() ? 16 * 40 : 0);
+        assertThat(RawMemory.getLong(remote.address() + 8 * k))
+            .isEqualTo(hasAtomics() ? 16 * 40 : 0);
       }
     }
   }

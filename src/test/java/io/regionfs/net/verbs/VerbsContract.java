@@ -17,7 +17,7 @@ import com.ibm.disni.verbs.RdmaCmEvent.EventType;
 import com.ibm.disni.verbs.RdmaCmId;
 import com.ibm.disni.verbs.RdmaConnParam;
 import com.ibm.disni.verbs.RdmaEventChannel;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.verbs.VerbsPeer.Shape;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -109,7 +109,7 @@ public abstract class VerbsContract {
   /** The private data of an event that its channel has just given. */
   protected byte[] privateData(RdmaEventChannel channel, RdmaCmEvent event) throws IOException {
     byte[] copy = new byte[event.getConn().getPrivate_data_len() & 0xff];
-    Memory.get(event.getConn().getPrivate_data(), copy, 0, copy.length);
+    RawMemory.get(event.getConn().getPrivate_data(), copy, 0, copy.length);
     return copy;
   }
 

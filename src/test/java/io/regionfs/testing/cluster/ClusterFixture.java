@@ -11,7 +11,7 @@ import io.regionfs.cli.lookup.ChosenMount;
 import io.regionfs.cli.mount.MountRemoval;
 import io.regionfs.cli.output.WorkDisplay;
 import io.regionfs.daemon.admin.ControlCommand;
-import io.regionfs.daemon.state.Directories;
+import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.daemon.state.Discarding;
 import io.regionfs.daemon.state.KeptFiles;
 import io.regionfs.daemon.state.LentDirectory;
@@ -180,7 +180,9 @@ public final class ClusterFixture implements AutoCloseable {
     shell = new Shell(environment);
     running =
         new RunningMounts(
-            (nodesAsUser ? new Directories(0, environment) : Directories.ofThisProcess())
+            (nodesAsUser
+                    ? new DefaultDirectories(0, environment)
+                    : DefaultDirectories.ofThisProcess())
                 .runtime());
     boolean up = false;
     try {

@@ -1,6 +1,6 @@
 package io.regionfs.base.posix.memory;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 
 /**
  * Access to memory of which a page may be missing: a hole in a full tmpfs, or the part of a mapping
@@ -13,16 +13,16 @@ import io.regionfs.base.posix.Memory;
  */
 public final class MappedMemory {
   private static final int ZERO_BYTES = 64 << 10;
-  private static final long ZEROS = Memory.allocate(ZERO_BYTES);
+  private static final long ZEROS = RawMemory.allocate(ZERO_BYTES);
 
   /** Receives the byte that {@link #isPresent} reads. */
-  private static final long SINK = Memory.allocate(1);
+  private static final long SINK = RawMemory.allocate(1);
 
   /** A zero that the compiler cannot know. */
   private static final int[] NONE = {0};
 
   static {
-    Memory.fill(ZEROS, ZERO_BYTES, (byte) 0);
+    RawMemory.fill(ZEROS, ZERO_BYTES, (byte) 0);
   }
 
   private MappedMemory() {}
@@ -39,7 +39,7 @@ public final class MappedMemory {
   /** Returns false if a page is missing. Any part of the bytes may have been copied then. */
   public static boolean copy(long from, long to, long bytes) {
     try {
-      Memory.copy(from, to, bytes);
+      RawMemory.copy(from, to, bytes);
       raisePendingFault();
       return true;
     } catch (InternalError pageIsMissing) {
@@ -50,7 +50,7 @@ public final class MappedMemory {
   /** As {@link #copy}, from an array. */
   public static boolean put(long address, byte[] from) {
     try {
-      Memory.put(address, from, 0, from.length);
+      RawMemory.put(address, from, 0, from.length);
       raisePendingFault();
       return true;
     } catch (InternalError pageIsMissing) {
@@ -59,8 +59,8 @@ public final class MappedMemory {
   }
 
   /**
-   * Fills a range with zeros. Returns false if a page is missing. {@link Memory#fill} would crash
-   * the process then.
+   * Fills a range with zeros. Returns false if a page is missing. {@link RawMemory#fill} would
+   * crash the process then.
    */
   public static boolean clear(long address, long bytes) {
     for (long done = 0; done < bytes; done += ZERO_BYTES) {

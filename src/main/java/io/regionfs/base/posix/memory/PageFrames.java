@@ -3,7 +3,7 @@ package io.regionfs.base.posix.memory;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.posix.KernelPage;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.Syscalls;
 
 /**
@@ -24,7 +24,7 @@ public final class PageFrames implements AutoCloseable {
   /** Negative if the kernel has no such file. */
   private final int pagemap = C.open("/proc/self/pagemap", LibC.O_RDONLY | LibC.O_CLOEXEC, 0);
 
-  private final long scratch = Memory.allocate((long) PAGES_PER_CALL * Long.BYTES);
+  private final long scratch = RawMemory.allocate((long) PAGES_PER_CALL * Long.BYTES);
 
   @GuardedBy("this")
   private boolean closed;
@@ -59,7 +59,7 @@ public final class PageFrames implements AutoCloseable {
       return false;
     }
     for (int i = 0; i < pages; i++) {
-      if ((Memory.getByte(scratch + i) & 1) == 0) {
+      if ((RawMemory.getByte(scratch + i) & 1) == 0) {
         return false;
       }
     }
@@ -73,7 +73,7 @@ public final class PageFrames implements AutoCloseable {
     }
     long sum = 1;
     for (long at = 0; at < bytes; at += Long.BYTES) {
-      long entry = Memory.getLong(scratch + at);
+      long entry = RawMemory.getLong(scratch + at);
       if ((entry & PRESENT) == 0) {
         return INCOMPLETE;
       }
@@ -86,7 +86,7 @@ public final class PageFrames implements AutoCloseable {
   public synchronized void close() {
     if (!closed) {
       closed = true;
-      Memory.free(scratch);
+      RawMemory.free(scratch);
       if (pagemap >= 0) {
         C.close(pagemap);
       }

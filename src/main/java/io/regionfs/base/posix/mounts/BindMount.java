@@ -1,9 +1,9 @@
 package io.regionfs.base.posix.mounts;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.Syscalls;
 import io.regionfs.base.posix.SystemCallException;
 import java.lang.foreign.Arena;
@@ -41,7 +41,7 @@ public final class BindMount implements AutoCloseable {
       long from = arena.allocateFrom(path).address();
       return new BindMount(
           (int)
-              FilesAt.checked(
+              AtSyscalls.checked(
                   C.syscall(
                       Syscalls.OPEN_TREE,
                       directory,
@@ -58,9 +58,9 @@ public final class BindMount implements AutoCloseable {
     try (Arena arena = Arena.ofConfined()) {
       long empty = arena.allocateFrom("").address();
       long attributes = arena.allocate(ATTRIBUTES_BYTES, Long.BYTES).address();
-      Memory.putLong(attributes, flags);
-      Memory.putLong(attributes + PROPAGATION_AT, MS_PRIVATE);
-      FilesAt.checked(
+      RawMemory.putLong(attributes, flags);
+      RawMemory.putLong(attributes + PROPAGATION_AT, MS_PRIVATE);
+      AtSyscalls.checked(
           C.syscall(
               Syscalls.MOUNT_SETATTR,
               tree,
@@ -80,9 +80,15 @@ public final class BindMount implements AutoCloseable {
     try (Arena arena = Arena.ofConfined()) {
       long empty = arena.allocateFrom("").address();
       long to = arena.allocateFrom(place.toString()).address();
-      FilesAt.checked(
+      AtSyscalls.checked(
           C.syscall(
-              Syscalls.MOVE_MOUNT, tree, empty, FilesAt.AT_FDCWD, to, FROM_DESCRIPTOR | flags, 0));
+              Syscalls.MOVE_MOUNT,
+              tree,
+              empty,
+              AtSyscalls.AT_FDCWD,
+              to,
+              FROM_DESCRIPTOR | flags,
+              0));
     }
   }
 

@@ -1,7 +1,7 @@
 package io.regionfs.base.posix.mounts;
 
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.Syscalls;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
@@ -29,9 +29,9 @@ public final class DetachedTmpfs implements AutoCloseable {
    * @param hugePages whether mappings can ask for huge pages, if the kernel has any
    */
   public static @Nullable DetachedTmpfs mount(boolean hugePages) {
-    long type = Memory.allocateText("tmpfs");
+    long type = RawMemory.allocateText("tmpfs");
     int context = (int) C.syscall(Syscalls.FSOPEN, type, CLOSE_ON_EXEC, 0, 0, 0, 0);
-    Memory.free(type);
+    RawMemory.free(type);
     if (context < 0) {
       return null;
     }
@@ -53,13 +53,13 @@ public final class DetachedTmpfs implements AutoCloseable {
   }
 
   private static boolean set(int context, String option, String value) {
-    long key = Memory.allocateText(option);
-    long text = Memory.allocateText(value);
+    long key = RawMemory.allocateText(option);
+    long text = RawMemory.allocateText(value);
     try {
       return C.syscall(Syscalls.FSCONFIG, context, SET_STRING, key, text, 0, 0) == 0;
     } finally {
-      Memory.free(key);
-      Memory.free(text);
+      RawMemory.free(key);
+      RawMemory.free(text);
     }
   }
 

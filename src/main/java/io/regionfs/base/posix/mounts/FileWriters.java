@@ -1,8 +1,8 @@
 package io.regionfs.base.posix.mounts;
 
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.SystemCallException;
 import java.nio.file.Path;
@@ -53,7 +53,9 @@ public final class FileWriters {
   private int askForLease(String name) {
     int file;
     try {
-      file = FilesAt.open(directory, name, LibC.O_RDONLY | LibC.O_NONBLOCK | FilesAt.O_NOFOLLOW, 0);
+      file =
+          AtSyscalls.open(
+              directory, name, LibC.O_RDONLY | LibC.O_NONBLOCK | AtSyscalls.O_NOFOLLOW, 0);
     } catch (SystemCallException e) {
       return e.errno();
     }

@@ -1,6 +1,6 @@
 package io.regionfs.base.posix.mounts;
 
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.SystemCallException;
 import java.io.IOException;
@@ -33,7 +33,7 @@ public final class MountReplacement {
 
   /** Returns false if this kernel cannot do it. */
   private static boolean putBeneath(Path aside, Path place) {
-    try (BindMount copy = BindMount.of(FilesAt.AT_FDCWD, aside.toString())) {
+    try (BindMount copy = BindMount.of(AtSyscalls.AT_FDCWD, aside.toString())) {
       copy.attach(place, BENEATH);
       return true;
     } catch (SystemCallException e) {

@@ -1,6 +1,6 @@
 package io.regionfs.base.posix.mounts;
 
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -56,7 +56,7 @@ public record MountTable(List<Mount> mounts) {
   }
 
   private static Path path(String bytes) {
-    return Path.of(NativeText.shown(bytes));
+    return Path.of(RawNames.shown(bytes));
   }
 
   private static String read() {
@@ -101,6 +101,6 @@ public record MountTable(List<Mount> mounts) {
    * The bytes are UTF-8.
    */
   public static String unescape(String field) {
-    return NativeText.shown(MountInfo.unescape(field));
+    return RawNames.shown(MountInfo.unescape(field));
   }
 }

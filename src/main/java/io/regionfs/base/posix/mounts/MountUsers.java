@@ -1,6 +1,6 @@
 package io.regionfs.base.posix.mounts;
 
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryIteratorException;
@@ -100,7 +100,7 @@ public final class MountUsers {
         writes |= isSharedAndWritable(mapping);
       }
       long pid = Long.parseLong(String.valueOf(process.getFileName()));
-      String name = NativeText.shown(read(process.resolve("comm"))).strip();
+      String name = RawNames.shown(read(process.resolve("comm"))).strip();
       return uses ? Optional.of(new User(pid, name, writes)) : Optional.empty();
     } catch (IOException e) {
       return Optional.empty(); // the process has ended, or belongs to another user
@@ -112,7 +112,7 @@ public final class MountUsers {
     return lines(process.resolve("maps")).stream()
         .map(line -> line.split(" +", MAPPED_PATH_FIELD + 1))
         .filter(fields -> fields.length > MAPPED_PATH_FIELD)
-        .filter(fields -> isBelow(NativeText.shown(fields[MAPPED_PATH_FIELD]), tops))
+        .filter(fields -> isBelow(RawNames.shown(fields[MAPPED_PATH_FIELD]), tops))
         .toList();
   }
 

@@ -1,9 +1,9 @@
 package io.regionfs.base.posix.processes;
 
 import io.regionfs.base.model.Credentials;
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.Syscalls;
 import io.regionfs.base.posix.SystemCallException;
 import java.io.IOException;
@@ -77,23 +77,23 @@ public final class ActingUser {
   private static void setEffective(long call, int id) throws SystemCallException {
     if (LibC.INSTANCE.syscall(call, UNCHANGED, Integer.toUnsignedLong(id), UNCHANGED, 0, 0, 0)
         < 0) {
-      throw FilesAt.failure();
+      throw AtSyscalls.failure();
     }
   }
 
   private static void setGroups(Set<Integer> groups) throws SystemCallException {
-    long list = Memory.allocate((groups.size() + 1L) * Integer.BYTES);
+    long list = RawMemory.allocate((groups.size() + 1L) * Integer.BYTES);
     try {
       long at = list;
       for (int group : groups) {
-        Memory.putInt(at, group);
+        RawMemory.putInt(at, group);
         at += Integer.BYTES;
       }
       if (LibC.INSTANCE.syscall(Syscalls.SETGROUPS, groups.size(), list, 0, 0, 0, 0) < 0) {
-        throw FilesAt.failure();
+        throw AtSyscalls.failure();
       }
     } finally {
-      Memory.free(list);
+      RawMemory.free(list);
     }
   }
 }

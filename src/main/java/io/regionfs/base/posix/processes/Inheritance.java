@@ -1,7 +1,7 @@
 package io.regionfs.base.posix.processes;
 
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 /**
  * What a process passes on to a program that it starts, as far as Java or a shell would change it.
  *
- * @param environment NAME=VALUE, as {@link NativeText}
+ * @param environment NAME=VALUE, as {@link RawNames}
  * @param descriptors those that stay open
  * @param ignored signals; bit 0 is signal 1
  * @param blocked signals
@@ -58,7 +58,7 @@ public record Inheritance(
   public String searchPath() {
     return environment.stream()
         .filter(variable -> variable.startsWith("PATH="))
-        .map(variable -> NativeText.shown(variable.substring("PATH=".length())))
+        .map(variable -> RawNames.shown(variable.substring("PATH=".length())))
         .findFirst()
         .orElse("/bin:/usr/bin");
   }
@@ -67,7 +67,7 @@ public record Inheritance(
     List<String> all = new ArrayList<>(environment);
     variables.forEach((name, value) -> {
       all.removeIf(one -> one.startsWith(name + "="));
-      all.add(NativeText.of(name + "=" + value));
+      all.add(RawNames.of(name + "=" + value));
     });
     return new Inheritance(all, descriptors, ignored, blocked, openFiles);
   }

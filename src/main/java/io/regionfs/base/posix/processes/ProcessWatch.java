@@ -2,7 +2,7 @@ package io.regionfs.base.posix.processes;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.Syscalls;
 import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.base.threads.SystemEnvironment;
@@ -43,7 +43,7 @@ public final class ProcessWatch implements AutoCloseable {
 
   private record Watched(int pid, long start, int descriptor, Runnable ended) {
     boolean isRunning() {
-      return Inspections.BRIEF.isRunning(pid, start);
+      return ProcessInspector.BRIEF.isRunning(pid, start);
     }
   }
 
@@ -83,12 +83,12 @@ public final class ProcessWatch implements AutoCloseable {
     if (event == NO_DESCRIPTOR) {
       return;
     }
-    long one = Memory.allocate(Long.BYTES);
+    long one = RawMemory.allocate(Long.BYTES);
     try {
-      Memory.putLong(one, 1);
+      RawMemory.putLong(one, 1);
       C.write(event, one, Long.BYTES);
     } finally {
-      Memory.free(one);
+      RawMemory.free(one);
     }
   }
 
@@ -139,7 +139,7 @@ public final class ProcessWatch implements AutoCloseable {
   private static void await(List<Watched> now, int event) {
     boolean looks =
         event == NO_DESCRIPTOR || now.stream().anyMatch(one -> one.descriptor == NO_DESCRIPTOR);
-    long polled = Memory.allocate((long) POLLFD_BYTES * (now.size() + 1));
+    long polled = RawMemory.allocate((long) POLLFD_BYTES * (now.size() + 1));
     try {
       put(polled, event);
       int count = 1;
@@ -149,18 +149,18 @@ public final class ProcessWatch implements AutoCloseable {
         }
       }
       C.poll(polled, count, looks ? LOOK_AGAIN_MILLIS : -1);
-      if (Memory.getShort(polled + POLLFD_BYTES - Short.BYTES) != 0) {
+      if (RawMemory.getShort(polled + POLLFD_BYTES - Short.BYTES) != 0) {
         C.read(event, polled, Long.BYTES);
       }
     } finally {
-      Memory.free(polled);
+      RawMemory.free(polled);
     }
   }
 
   private static void put(long polled, int descriptor) {
-    Memory.putInt(polled, descriptor);
-    Memory.putShort(polled + Integer.BYTES, POLLIN);
-    Memory.putShort(polled + Integer.BYTES + Short.BYTES, (short) 0);
+    RawMemory.putInt(polled, descriptor);
+    RawMemory.putShort(polled + Integer.BYTES, POLLIN);
+    RawMemory.putShort(polled + Integer.BYTES + Short.BYTES, (short) 0);
   }
 
   /** Ends the thread. There are no callbacks after this. */

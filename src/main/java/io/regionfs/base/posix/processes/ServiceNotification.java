@@ -1,7 +1,7 @@
 package io.regionfs.base.posix.processes;
 
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Map;
@@ -47,18 +47,18 @@ public final class ServiceNotification {
     }
     byte[] message = state.getBytes(StandardCharsets.UTF_8);
     int socket = LibC.INSTANCE.socket(AF_UNIX, SOCK_DGRAM | LibC.SOCK_CLOEXEC, 0);
-    long address = Memory.allocate(2 + path.length + message.length);
+    long address = RawMemory.allocate(2 + path.length + message.length);
     try {
-      Memory.putShort(address, (short) AF_UNIX);
-      Memory.put(address + 2, path, 0, path.length);
+      RawMemory.putShort(address, (short) AF_UNIX);
+      RawMemory.put(address + 2, path, 0, path.length);
       long text = address + 2 + path.length;
-      Memory.put(text, message, 0, message.length);
+      RawMemory.put(text, message, 0, message.length);
       if (LibC.INSTANCE.connect(socket, address, 2 + path.length) != 0
           || LibC.INSTANCE.send(socket, text, message.length, LibC.MSG_NOSIGNAL) < 0) {
         LOG.warn("systemd cannot be told {}: errno {}", state, LibC.errno());
       }
     } finally {
-      Memory.free(address);
+      RawMemory.free(address);
       LibC.INSTANCE.close(socket);
     }
   }

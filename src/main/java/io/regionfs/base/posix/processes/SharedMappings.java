@@ -4,7 +4,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.HostFeature;
 import io.regionfs.base.posix.HostFeatures;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -47,7 +47,7 @@ public final class SharedMappings {
    */
   public static boolean mayInclude(int thread, int major, int minor, long inode) {
     return !HostFeatures.ofThisProcess().has(HostFeature.MAPS_QUERY)
-        || Inspections.BRIEF.of(thread, () -> search(thread, major, minor, inode), true);
+        || ProcessInspector.BRIEF.of(thread, () -> search(thread, major, minor, inode), true);
   }
 
   /**
@@ -56,7 +56,8 @@ public final class SharedMappings {
    */
   public static OptionalLong count(int thread, int major, int minor, long inode) {
     String file = String.format(Locale.ROOT, " %02x:%02x %d ", major, minor, inode);
-    return Inspections.BRIEF.of(thread, () -> countLinesWith(thread, file), OptionalLong.of(0));
+    return ProcessInspector.BRIEF.of(
+        thread, () -> countLinesWith(thread, file), OptionalLong.of(0));
   }
 
   /**
@@ -65,7 +66,7 @@ public final class SharedMappings {
    */
   public static Optional<Set<Long>> writable(int thread, int major, int minor) {
     String device = String.format(Locale.ROOT, "%02x:%02x", major, minor);
-    return Inspections.BRIEF.of(thread, () -> readWritable(thread, device), Optional.empty());
+    return ProcessInspector.BRIEF.of(thread, () -> readWritable(thread, device), Optional.empty());
   }
 
   private static Optional<Set<Long>> readWritable(int thread, String device) {
@@ -104,22 +105,22 @@ public final class SharedMappings {
     if (maps < 0) {
       return true;
     }
-    long query = Memory.allocate(BYTES);
+    long query = RawMemory.allocate(BYTES);
     try {
-      Memory.fill(query, BYTES, (byte) 0);
-      Memory.putLong(query, BYTES);
-      Memory.putLong(query + FLAGS, SHARED | COVERING_OR_NEXT | FILE_BACKED);
+      RawMemory.fill(query, BYTES, (byte) 0);
+      RawMemory.putLong(query, BYTES);
+      RawMemory.putLong(query + FLAGS, SHARED | COVERING_OR_NEXT | FILE_BACKED);
       while (LibC.INSTANCE.ioctl(maps, PROCMAP_QUERY, query) == 0) {
-        if (Memory.getLong(query + INODE) == inode
-            && Memory.getInt(query + MAJOR) == major
-            && Memory.getInt(query + MINOR) == minor) {
+        if (RawMemory.getLong(query + INODE) == inode
+            && RawMemory.getInt(query + MAJOR) == major
+            && RawMemory.getInt(query + MINOR) == minor) {
           return true;
         }
-        Memory.putLong(query + ADDRESS, Memory.getLong(query + END));
+        RawMemory.putLong(query + ADDRESS, RawMemory.getLong(query + END));
       }
       return LibC.errno() != Errno.ENOENT.code();
     } finally {
-      Memory.free(query);
+      RawMemory.free(query);
       LibC.INSTANCE.close(maps);
     }
   }

@@ -2,8 +2,8 @@ package io.regionfs.base.posix.processes;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawMemory;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.threads.DaemonThreads;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -83,13 +83,13 @@ public record SpawnedProcess(int pid, CompletableFuture<Integer> exitCode) {
       List<String> command, Inheritance inherited, Optional<Path> directory) throws IOException {
     List<String> words = new ArrayList<>();
     // posix_spawn(3) of glibc 2.28 cannot change the directory.
-    directory.ifPresent(path -> words.addAll(List.of("env", "--chdir=" + NativeText.of(path))));
+    directory.ifPresent(path -> words.addAll(List.of("env", "--chdir=" + RawNames.of(path))));
     words.addAll(List.of(prlimit(), "--nofile=" + inherited.openFiles() + ":", "--"));
-    words.addAll(NativeText.ofLastArguments(command));
+    words.addAll(RawNames.ofLastArguments(command));
     Set<Integer> closed = othersThan(inherited.descriptors());
     long[] arguments = strings(words);
     long[] environment = strings(inherited.environment());
-    long actions = Memory.allocate(2 * STRUCT_BYTES);
+    long actions = RawMemory.allocate(2 * STRUCT_BYTES);
     long attributes = actions + STRUCT_BYTES;
     CALLS.posix_spawn_file_actions_init(actions);
     closed.forEach(descriptor -> CALLS.posix_spawn_file_actions_addclose(actions, descriptor));
@@ -105,11 +105,11 @@ public record SpawnedProcess(int pid, CompletableFuture<Integer> exitCode) {
                 CALLS.posix_spawnp(
                     pid, words.get(0), actions, attributes, arguments, environment, 0));
     CALLS.posix_spawn_file_actions_destroy(actions);
-    Memory.free(actions);
+    RawMemory.free(actions);
     Stream.of(arguments, environment)
         .flatMapToLong(Arrays::stream)
         .filter(address -> address != 0)
-        .forEach(Memory::free);
+        .forEach(RawMemory::free);
     if (error != 0) {
       throw new IOException(
           "cannot start %s (errno %d): install util-linux and coreutils"
@@ -127,7 +127,7 @@ public record SpawnedProcess(int pid, CompletableFuture<Integer> exitCode) {
         .filter(directory -> directory.startsWith("/") && !directory.contains("="))
         .map(directory -> Path.of(directory, "prlimit"))
         .filter(Files::isExecutable)
-        .map(NativeText::of)
+        .map(RawNames::of)
         .findFirst()
         .orElseThrow(() -> new IOException("cannot find prlimit: install util-linux"));
   }
@@ -166,9 +166,9 @@ public record SpawnedProcess(int pid, CompletableFuture<Integer> exitCode) {
     long[] addresses = new long[texts.size() + 1];
     for (int i = 0; i < texts.size(); i++) {
       String text = texts.get(i) + "\0";
-      addresses[i] = Memory.allocate(text.length());
+      addresses[i] = RawMemory.allocate(text.length());
       for (int at = 0; at < text.length(); at++) {
-        Memory.putByte(addresses[i] + at, (byte) text.charAt(at));
+        RawMemory.putByte(addresses[i] + at, (byte) text.charAt(at));
       }
     }
     return addresses;

@@ -2,7 +2,7 @@ package io.regionfs.base.posix.processes;
 
 import io.regionfs.base.posix.Descriptors;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.Syscalls;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -33,9 +33,9 @@ public final class ThisProcess {
    */
   public static void leave(Path mountPoint) {
     if (Path.of("").toAbsolutePath().startsWith(mountPoint)) {
-      long root = Memory.allocateText("/");
+      long root = RawMemory.allocateText("/");
       LibC.INSTANCE.syscall(Syscalls.CHDIR, root, 0, 0, 0, 0, 0);
-      Memory.free(root);
+      RawMemory.free(root);
     }
   }
 
@@ -59,7 +59,7 @@ public final class ThisProcess {
     Descriptors.closeOthersOnExec();
     LibC.INSTANCE.syscall(
         Syscalls.EXECVE,
-        Memory.allocateText(program),
+        RawMemory.allocateText(program),
         strings(arguments),
         strings(variables),
         0,
@@ -68,10 +68,11 @@ public final class ThisProcess {
   }
 
   private static long strings(List<String> texts) {
-    long array = Memory.allocate((texts.size() + 1L) * Long.BYTES);
+    long array = RawMemory.allocate((texts.size() + 1L) * Long.BYTES);
     for (int i = 0; i <= texts.size(); i++) {
-      Memory.putLong(
-          array + (long) i * Long.BYTES, i < texts.size() ? Memory.allocateText(texts.get(i)) : 0);
+      RawMemory.putLong(
+          array + (long) i * Long.BYTES,
+          i < texts.size() ? RawMemory.allocateText(texts.get(i)) : 0);
     }
     return array;
   }

@@ -1,7 +1,7 @@
 package io.regionfs.copy.archive.copy;
 
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.copy.archive.DirectorySink;
 import io.regionfs.copy.archive.FileIdentity;
@@ -18,7 +18,7 @@ public final class HardLinks {
   public void onCopied(FileStat source, String path, int parent, String name)
       throws SystemCallException {
     if (source.links() > 1) {
-      bySource.put(FileIdentity.of(source), new Copy(path, FilesAt.stat(parent, name)));
+      bySource.put(FileIdentity.of(source), new Copy(path, AtSyscalls.stat(parent, name)));
     }
   }
 
@@ -38,11 +38,11 @@ public final class HardLinks {
       return false; // filesystems without hard links give many different errors
     }
     // Not all filesystems have lasting inode numbers.
-    FileStat linked = FilesAt.stat(parent, name);
+    FileStat linked = AtSyscalls.stat(parent, name);
     if (linked.size() == earlier.stat.size() && linked.modified().equals(earlier.stat.modified())) {
       return true;
     }
-    FilesAt.remove(parent, name, false);
+    AtSyscalls.remove(parent, name, false);
     return false;
   }
 }

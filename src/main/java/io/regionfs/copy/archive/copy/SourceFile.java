@@ -1,12 +1,12 @@
 package io.regionfs.copy.archive.copy;
 
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.base.threads.ParallelRanges;
 import io.regionfs.copy.archive.ArchivedFile;
+import io.regionfs.copy.archive.DataExtent;
 import io.regionfs.copy.archive.SavedFile;
-import io.regionfs.copy.archive.Segment;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
@@ -45,7 +45,7 @@ public final class SourceFile implements ArchivedFile.Contents, AutoCloseable {
     long size = file.described().size();
     this.hidesHoles =
         file.stat().allocatedBytes() < size
-            && Segment.lengthOf(file.described().segments()) == size;
+            && DataExtent.lengthOf(file.described().segments()) == size;
   }
 
   /**
@@ -83,7 +83,7 @@ public final class SourceFile implements ArchivedFile.Contents, AutoCloseable {
       out.extend(size); // first, because the kernel runs writes that extend a file in turn
       copiedSize.set(size);
     }
-    for (Segment data : described().segments()) {
+    for (DataExtent data : described().segments()) {
       long end = data.offset() + data.length();
       ParallelRanges.forEach(data.offset(), end, RANGE_BYTES, (from, to) -> copy(from, to, out));
     }
@@ -104,7 +104,7 @@ public final class SourceFile implements ArchivedFile.Contents, AutoCloseable {
         }
       }
     } finally {
-      Memory.free(buffer);
+      RawMemory.free(buffer);
     }
   }
 

@@ -2,7 +2,7 @@ package io.regionfs.copy.archive.snapshot;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.model.ExtentSet;
-import io.regionfs.copy.archive.Segment;
+import io.regionfs.copy.archive.DataExtent;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -13,7 +13,7 @@ import java.util.List;
  *
  * @param segments where the file is not a hole
  */
-public record Digest(long checksum, List<Segment> segments) {
+public record Digest(long checksum, List<DataExtent> segments) {
   /** Takes the bytes of a file in any order, each once. Safe for use by many threads. */
   static final class Builder {
     /** Holes are noted in blocks of this length. */
@@ -50,13 +50,13 @@ public record Digest(long checksum, List<Segment> segments) {
     synchronized Digest build(long allocatedBytes) {
       long size = checksum.size();
       if (size > 0 && allocatedBytes >= size) {
-        return new Digest(checksum.value(), List.of(new Segment(0, size)));
+        return new Digest(checksum.value(), List.of(new DataExtent(0, size)));
       }
-      List<Segment> segments = new ArrayList<>();
+      List<DataExtent> segments = new ArrayList<>();
       for (int first = blocksWithData.nextSetBit(0); first >= 0; ) {
         int end = blocksWithData.nextClearBit(first);
         long offset = (long) first * BLOCK_BYTES;
-        segments.add(new Segment(offset, Math.min(size, (long) end * BLOCK_BYTES) - offset));
+        segments.add(new DataExtent(offset, Math.min(size, (long) end * BLOCK_BYTES) - offset));
         first = blocksWithData.nextSetBit(end);
       }
       return new Digest(checksum.value(), segments);

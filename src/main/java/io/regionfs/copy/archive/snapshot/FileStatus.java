@@ -1,8 +1,8 @@
 package io.regionfs.copy.archive.snapshot;
 
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.copy.archive.DeepPath;
 import io.regionfs.copy.archive.Exclusions;
@@ -37,7 +37,7 @@ public record FileStatus(String name, FileStat stat, String version, boolean isW
 
   private static Optional<FileStatus> ofAny(int root, String name) throws IOException {
     try (DeepPath at = DeepPath.of(root, name)) {
-      FileStat stat = FilesAt.stat(at.directory(), at.path());
+      FileStat stat = AtSyscalls.stat(at.directory(), at.path());
       if (stat.isDirectory()) {
         MountAttributes.requireCurrent(at.directory(), at.path());
       }

@@ -2,8 +2,8 @@ package io.regionfs.copy.archive.snapshot;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.model.ExtentSet;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.base.threads.ParallelRanges;
 import io.regionfs.copy.archive.ArchivedFile;
@@ -102,7 +102,7 @@ public abstract sealed class HeldFile implements AutoCloseable
         HeldTree.requireRace(root, name(), e);
         throw gone();
       }
-      if (!isSameInode(FilesAt.stat(file.descriptor(), ""))) {
+      if (!isSameInode(AtSyscalls.stat(file.descriptor(), ""))) {
         file = file.closed();
         throw gone();
       }
@@ -123,7 +123,7 @@ public abstract sealed class HeldFile implements AutoCloseable
   /** Whether the file takes memory only because it is open. */
   final synchronized boolean isRemoved() {
     try {
-      return isOpen() && FilesAt.stat(file.descriptor(), "").links() == 0;
+      return isOpen() && AtSyscalls.stat(file.descriptor(), "").links() == 0;
     } catch (SystemCallException e) {
       return false; // its reader reports that
     }

@@ -1,13 +1,13 @@
 package io.regionfs.copy.archive.snapshot;
 
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.SystemCallException;
+import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.archive.DeepPath;
 import io.regionfs.copy.archive.Exclusions;
 import io.regionfs.copy.archive.FileChangedException;
-import io.regionfs.copy.archive.FileNames;
 import io.regionfs.copy.archive.MountAttributes;
 import io.regionfs.copy.archive.NameFinder;
 import io.regionfs.copy.archive.Progress;
@@ -116,7 +116,7 @@ final class HeldTree implements AutoCloseable {
     }
     FileStat now;
     try (DeepPath at = DeepPath.of(root, name)) {
-      now = FilesAt.stat(at.directory(), at.path());
+      now = AtSyscalls.stat(at.directory(), at.path());
     }
     if (now.isDirectory() && file.isSameInode(now) && !excluded.isEmpty()) {
       return; // excluded names change its time too
@@ -205,7 +205,7 @@ final class HeldTree implements AutoCloseable {
   /** Lets go of a directory that has lost its name. */
   void dropIfGone(String name) throws IOException {
     try (DeepPath at = DeepPath.of(root, name)) {
-      if (isDirectory(name) && FilesAt.statIfThere(at.directory(), at.path()) == null) {
+      if (isDirectory(name) && AtSyscalls.statIfThere(at.directory(), at.path()) == null) {
         replace(name, null);
       }
     } catch (SystemCallException e) {
@@ -224,7 +224,7 @@ final class HeldTree implements AutoCloseable {
       }
     }
     if (file != null) {
-      HeldFile parent = files.get(FileNames.parent(name));
+      HeldFile parent = files.get(ArchivePaths.parent(name));
       if (name.isEmpty() || (parent != null && parent.stat().isDirectory())) {
         files.put(name, file);
       } else {

@@ -1,6 +1,6 @@
 package io.regionfs.copy.archive.snapshot;
 
-import io.regionfs.copy.archive.FileNames;
+import io.regionfs.copy.archive.ArchivePaths;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -34,7 +34,7 @@ final class RestlessDirectories {
     sweeps++;
     onHeld(names);
     names.stream()
-        .map(name -> tree.isDirectory(name) ? name : FileNames.parent(name))
+        .map(name -> tree.isDirectory(name) ? name : ArchivePaths.parent(name))
         .distinct()
         .forEach(directory -> changedSweeps.merge(directory, 1, Integer::sum));
   }
@@ -49,8 +49,8 @@ final class RestlessDirectories {
   }
 
   private boolean isInSmallEntry(String name) {
-    for (String entry = name; !entry.isEmpty(); entry = FileNames.parent(entry)) {
-      if (isRestless(FileNames.parent(entry))) {
+    for (String entry = name; !entry.isEmpty(); entry = ArchivePaths.parent(entry)) {
+      if (isRestless(ArchivePaths.parent(entry))) {
         return tree.bytesOf(entry) <= Math.max(ALWAYS_SMALL_BYTES, largestBytes / 10);
       }
     }

@@ -1,7 +1,7 @@
 package io.regionfs.copy.archive.snapshot;
 
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.copy.archive.Checksum;
 import io.regionfs.copy.archive.SavedFile;
 import java.io.IOException;
@@ -119,7 +119,7 @@ public final class SampledFile extends HeldFile {
   }
 
   private FileStat statNow() throws IOException {
-    return use(open -> FilesAt.stat(open.descriptor(), ""));
+    return use(open -> AtSyscalls.stat(open.descriptor(), ""));
   }
 
   @Override

@@ -1,7 +1,7 @@
 package io.regionfs.copy.archive.snapshot;
 
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.FilesAt;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.copy.archive.SavedFile;
 import java.io.IOException;
@@ -24,7 +24,7 @@ public final class TornFile extends HeldFile {
   /** Takes the present size, as the bytes that are read now may refer to all of it. */
   public void catchUp() throws IOException {
     try {
-      FileStat now = use(open -> FilesAt.stat(open.descriptor(), ""));
+      FileStat now = use(open -> AtSyscalls.stat(open.descriptor(), ""));
       if (now.size() < stat.size()) {
         throw overwritten();
       }

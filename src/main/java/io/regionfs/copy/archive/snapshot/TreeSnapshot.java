@@ -3,14 +3,14 @@ package io.regionfs.copy.archive.snapshot;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.FileStat;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
+import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.archive.ArchivedFile;
-import io.regionfs.copy.archive.Audiences;
+import io.regionfs.copy.archive.EffectiveAccessTree;
 import io.regionfs.copy.archive.Exclusions;
 import io.regionfs.copy.archive.FileChangedException;
 import io.regionfs.copy.archive.FileIdentity;
-import io.regionfs.copy.archive.FileNames;
 import io.regionfs.copy.archive.Progress;
 import io.regionfs.copy.archive.StripedDirectories;
 import java.io.IOException;
@@ -268,7 +268,7 @@ public final class TreeSnapshot implements AutoCloseable {
       restless.onChanged(changes.others());
     }
     busy.addAll(changes.names());
-    changes.others().forEach(name -> busy.add(FileNames.parent(name)));
+    changes.others().forEach(name -> busy.add(ArchivePaths.parent(name)));
     busy.retainAll(tree.files().keySet());
     if (!changes.others().isEmpty()
         && ++sweeps > LEAST_SWEEPS
@@ -290,7 +290,7 @@ public final class TreeSnapshot implements AutoCloseable {
         });
     StripedDirectories striped = new StripedDirectories();
     for (HeldFile held : tree.files().values()) {
-      ArchivedFile file = striped.mark(Audiences.closedIfTop(root, held.described()));
+      ArchivedFile file = striped.mark(EffectiveAccessTree.closedIfTop(root, held.described()));
       String first = firstNames.getOrDefault(FileIdentity.of(held.stat()), held).name();
       if (file.type() == FileStat.SOCKET) {
         progress.warning(file.name(), "it is a socket, and is left out");
@@ -327,7 +327,7 @@ public final class TreeSnapshot implements AutoCloseable {
     } else if (cause.errno() == Errno.ESTALE.code()) {
       remedy = ": it was probably removed while this host was cut off: persist again";
     }
-    String shown = name.isEmpty() ? "the directory" : NativeText.shown(name);
+    String shown = name.isEmpty() ? "the directory" : RawNames.shown(name);
     return new IOException(shown + " cannot be read: " + cause.getMessage() + remedy, cause);
   }
 

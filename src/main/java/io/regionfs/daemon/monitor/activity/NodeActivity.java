@@ -20,7 +20,7 @@ import io.regionfs.memory.store.BackupReplicas;
 import io.regionfs.memory.store.LentMemory;
 import io.regionfs.memory.store.LentStatus;
 import io.regionfs.metadata.client.MetadataClient;
-import io.regionfs.net.rpc.Refusal;
+import io.regionfs.net.rpc.ErrorReplies;
 import io.regionfs.net.rpc.RpcHandler;
 import io.regionfs.net.rpc.RpcResponder;
 import io.regionfs.proto.Activity;
@@ -145,7 +145,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
     try {
       thread.execute(() -> responder.reply(reply(request.getActivity())));
     } catch (RejectedExecutionException e) {
-      responder.reply(Refusal.of(Errno.EAGAIN, "the mount is ending"));
+      responder.reply(ErrorReplies.of(Errno.EAGAIN, "the mount is ending"));
     }
   }
 
@@ -154,7 +154,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
       return Reply.newBuilder().setActivity(answer(query)).build();
     } catch (RuntimeException e) {
       LOG.error("Could not tell what this node does", e);
-      return Refusal.of(Errno.EIO, "the mount has failed; its log says why");
+      return ErrorReplies.of(Errno.EIO, "the mount has failed; its log says why");
     }
   }
 

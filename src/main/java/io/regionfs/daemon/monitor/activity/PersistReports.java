@@ -2,7 +2,7 @@ package io.regionfs.daemon.monitor.activity;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.daemon.admin.ControlCommand;
-import io.regionfs.daemon.admin.Persisted;
+import io.regionfs.daemon.admin.PersistStatus;
 import io.regionfs.proto.PersistedDirectory;
 import java.time.Duration;
 import java.util.LinkedHashMap;
@@ -16,7 +16,7 @@ import java.util.function.LongSupplier;
  * reporting without having ended in order counts as failing. Safe for use by many threads.
  */
 public final class PersistReports {
-  private static final Duration SILENCE = Persisted.PERIOD.multipliedBy(4);
+  private static final Duration SILENCE = PersistStatus.PERIOD.multipliedBy(4);
 
   /** Ends the trouble of a directory that nobody wants to persist again. */
   private static final Duration FORGOTTEN = Duration.ofDays(1);
@@ -27,14 +27,14 @@ public final class PersistReports {
   @GuardedBy("this")
   private final Map<List<String>, Heard> reports = new LinkedHashMap<>();
 
-  private record Heard(Persisted persisted, long nanos) {}
+  private record Heard(PersistStatus persisted, long nanos) {}
 
   PersistReports(LongSupplier nanos) {
     this.nanos = nanos;
   }
 
-  public synchronized ControlCommand.Empty onReport(Persisted.Report report) {
-    Persisted persisted = report.persisted();
+  public synchronized ControlCommand.Empty onReport(PersistStatus.Report report) {
+    PersistStatus persisted = report.persisted();
     List<String> key = List.of(persisted.directory(), persisted.target());
     if (report.ended()) {
       reports.remove(key);
@@ -52,7 +52,7 @@ public final class PersistReports {
         .toList();
   }
 
-  private static PersistedDirectory message(Persisted persisted, Duration silence) {
+  private static PersistedDirectory message(PersistStatus persisted, Duration silence) {
     return PersistedDirectory.newBuilder()
         .setPath(persisted.directory())
         .setTarget(persisted.target())

@@ -22,15 +22,15 @@ import io.regionfs.fs.fuse.cache.notices.PendingPageWrites;
 import io.regionfs.fs.fuse.cache.own.AttributeRefresh;
 import io.regionfs.fs.fuse.cache.own.HiddenDirectory;
 import io.regionfs.fs.fuse.cache.own.KernelInodes;
-import io.regionfs.fs.fuse.cache.own.OwnCalls;
-import io.regionfs.fs.fuse.cache.own.OwnDescriptors;
+import io.regionfs.fs.fuse.cache.own.SelfMountCalls;
+import io.regionfs.fs.fuse.cache.own.SelfMountDescriptors;
 import io.regionfs.fs.fuse.cache.own.WriteBacks;
 import io.regionfs.fs.fuse.cache.pages.PageCache;
 import io.regionfs.fs.fuse.protocol.FuseChannel;
 import io.regionfs.fs.fuse.protocol.NodeIds;
 import io.regionfs.fs.fuse.transport.RequestGate;
-import io.regionfs.memory.Changes.Range;
 import io.regionfs.memory.ReadSink;
+import io.regionfs.memory.WrittenRanges.Range;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -104,8 +104,8 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
   private final PageInvalidator pages;
   private final PageRetrievals retrievals;
   private final KernelNames names = new KernelNames();
-  private final OwnDescriptors descriptors;
-  private final OwnCalls ownCalls;
+  private final SelfMountDescriptors descriptors;
+  private final SelfMountCalls selfMountCalls;
   private final ForcedLookups forced;
   private final NameInvalidator nameInvalidator;
   private final PageCache pageCache;
@@ -142,17 +142,17 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
       Runnable waiting,
       Supplier<BooleanSupplier> received) {
     this.fileSystem = fileSystem;
-    this.descriptors = new OwnDescriptors(gate);
-    this.ownCalls = new OwnCalls(descriptors);
-    this.forced = new ForcedLookups(names, ownCalls);
+    this.descriptors = new SelfMountDescriptors(gate);
+    this.selfMountCalls = new SelfMountCalls(descriptors);
+    this.forced = new ForcedLookups(names, selfMountCalls);
     this.notifier = new KernelNotifier(channel);
     this.pages = new PageInvalidator(channel, waiting, received);
     this.retrievals = new PageRetrievals(channel);
     this.nameInvalidator = new NameInvalidator(fileSystem, names, notifier, forced, clock, waiting);
-    this.writeBacks = new WriteBacks(notifier, ownCalls, gate, waiting);
+    this.writeBacks = new WriteBacks(notifier, selfMountCalls, gate, waiting);
     this.pageCache =
-        new PageCache(fileSystem, pages, notifier, ownCalls, writeBacks, this::changed);
-    this.permissions = new KernelPermissions(this::shard, ownCalls, waiting);
+        new PageCache(fileSystem, pages, notifier, selfMountCalls, writeBacks, this::changed);
+    this.permissions = new KernelPermissions(this::shard, selfMountCalls, waiting);
     this.hidden =
         new HiddenDirectory(
             mountId,
@@ -279,12 +279,12 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
     return hidden;
   }
 
-  public OwnDescriptors descriptors() {
+  public SelfMountDescriptors descriptors() {
     return descriptors;
   }
 
-  public OwnCalls ownCalls() {
-    return ownCalls;
+  public SelfMountCalls selfMountCalls() {
+    return selfMountCalls;
   }
 
   public KernelPermissions permissions() {
@@ -377,7 +377,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
    * outdated name in this inode. {@link NameInvalidator#check} has the details.
    */
   public void checkNames(InodeId inode, int thread) {
-    if (ownCalls.includes(thread)) {
+    if (selfMountCalls.includes(thread)) {
       forced.beforeAttributes(inode, thread);
     } else if (names.contains(inode.value())) {
       if (!isLeased(inode)) {
@@ -505,7 +505,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
     }
     writeBacks.descriptors().isolate();
     pageCache.mounted(inodes);
-    ownCalls.reachBy(inodes);
+    selfMountCalls.reachBy(inodes);
     refresh = new AttributeRefresh(inodes);
     if (!features.has(HostFeature.AWAITS_WRITEBACK)) {
       pages.awaitWritesAt(mountPoint);
@@ -601,7 +601,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
     return pages.inFlight()
         + writeBacks.inFlight()
         + nameInvalidator.inFlight()
-        + ownCalls.inFlight();
+        + selfMountCalls.inFlight();
   }
 
   /** From now on {@link #dropPages} does nothing, because the mount is about to be closed. */
@@ -609,7 +609,7 @@ public final class KernelCaches implements FileSystem.ForgetListener, AutoClosea
     pages.stop();
     writeBacks.stop();
     nameInvalidator.stop();
-    ownCalls.reachBy(null);
+    selfMountCalls.reachBy(null);
   }
 
   private KernelCacheShard shard(InodeId inode) {

@@ -5,8 +5,8 @@ import io.regionfs.base.model.Caller;
 import io.regionfs.base.model.FileType;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.fs.fuse.cache.own.KernelInodes;
-import io.regionfs.fs.fuse.cache.own.OwnCalls;
-import io.regionfs.fs.fuse.cache.own.OwnDescriptors;
+import io.regionfs.fs.fuse.cache.own.SelfMountCalls;
+import io.regionfs.fs.fuse.cache.own.SelfMountDescriptors;
 import java.time.Duration;
 import java.util.function.Function;
 
@@ -31,12 +31,13 @@ public final class KernelPermissions {
 
   private final Function<InodeId, KernelCacheShard> shards;
   private final Runnable waiting;
-  private final OwnCalls calls;
+  private final SelfMountCalls calls;
 
   /**
    * @param waiting called when the calling thread begins to wait for other requests
    */
-  KernelPermissions(Function<InodeId, KernelCacheShard> shards, OwnCalls calls, Runnable waiting) {
+  KernelPermissions(
+      Function<InodeId, KernelCacheShard> shards, SelfMountCalls calls, Runnable waiting) {
     this.calls = calls;
     this.shards = shards;
     this.waiting = waiting;
@@ -58,7 +59,7 @@ public final class KernelPermissions {
     if ((tell(nodeId, of(answer)) & needed) == 0 && !calls.includes(caller.pid())) {
       var refreshed = calls.start(mounted -> refresh(open(mounted, nodeId, answer.type())));
       waiting.run();
-      if (OwnCalls.await(refreshed, PATIENCE)) {
+      if (SelfMountCalls.await(refreshed, PATIENCE)) {
         onTaken(nodeId, of(answer));
       }
     }
@@ -104,7 +105,7 @@ public final class KernelPermissions {
     try {
       return calls
           .descriptors
-          .refresh(inode, ATTEMPTS, OwnDescriptors.Stat::hasRightsOf)
+          .refresh(inode, ATTEMPTS, SelfMountDescriptors.Stat::hasRightsOf)
           .isPresent();
     } finally {
       calls.descriptors.close(inode);

@@ -2,7 +2,7 @@ package io.regionfs.fs.fuse.handlers;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
-import io.regionfs.base.posix.processes.Inspections;
+import io.regionfs.base.posix.processes.ProcessInspector;
 import io.regionfs.base.posix.processes.Processes;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -32,7 +32,7 @@ public final class ChangeFence {
   /** EROFS if the mount is frozen. */
   void check() {
     Owner now = owner;
-    if (now != null && Inspections.BRIEF.isRunning(now.pid, now.start)) {
+    if (now != null && ProcessInspector.BRIEF.isRunning(now.pid, now.start)) {
       throw new FsException(Errno.EROFS, "process " + now.pid + " is staging the files out");
     }
   }

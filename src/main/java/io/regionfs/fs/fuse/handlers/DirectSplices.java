@@ -2,9 +2,9 @@ package io.regionfs.fs.fuse.handlers;
 
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.Syscalls;
-import io.regionfs.base.posix.processes.Inspections;
+import io.regionfs.base.posix.processes.ProcessInspector;
 import io.regionfs.base.threads.DaemonThreads;
-import io.regionfs.fs.fuse.cache.own.OwnDescriptors;
+import io.regionfs.fs.fuse.cache.own.SelfMountDescriptors;
 import io.regionfs.fs.fuse.protocol.Request;
 import io.regionfs.fs.fuse.races.SystemCall;
 import java.io.IOException;
@@ -45,13 +45,13 @@ final class DirectSplices implements AutoCloseable {
   private static final long HIDDEN_NANOS = Duration.ofSeconds(1).toNanos();
   private static final int THREADS = 4;
 
-  private final OwnDescriptors descriptors;
+  private final SelfMountDescriptors descriptors;
   private final ExecutorService closes = DaemonThreads.pool(THREADS, "fuse-splices");
 
   /** The device number of the mount; 0 if it is not known yet. */
   private volatile long device;
 
-  DirectSplices(OwnDescriptors descriptors) {
+  DirectSplices(SelfMountDescriptors descriptors) {
     this.descriptors = descriptors;
   }
 
@@ -155,13 +155,14 @@ final class DirectSplices implements AutoCloseable {
   }
 
   private void readDirectly(int thread, int descriptor, long inode) {
-    int file = Inspections.BRIEF.of(thread, () -> borrow(thread, descriptor), -1, this::closeLater);
+    int file =
+        ProcessInspector.BRIEF.of(thread, () -> borrow(thread, descriptor), -1, this::closeLater);
     if (file < 0) {
       LOG.debug("A file of thread {} cannot be borrowed", thread);
       return;
     }
     // Another thread of the process may have closed the descriptor and opened another file.
-    OwnDescriptors.Stat known = descriptors.known(file);
+    SelfMountDescriptors.Stat known = descriptors.known(file);
     if (known.device() == device && known.inode() == inode) {
       int flags = descriptors.fcntl(file, LibC.F_GETFL, 0);
       descriptors.fcntl(file, LibC.F_SETFL, flags | LibC.O_DIRECT);

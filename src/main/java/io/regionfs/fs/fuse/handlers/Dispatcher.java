@@ -84,19 +84,19 @@ public final class Dispatcher implements AutoCloseable {
         squashRoot
             ? new RootSquash(
                 fileSystem,
-                thread -> caches.isRefreshing(thread) || caches.ownCalls().includes(thread))
+                thread -> caches.isRefreshing(thread) || caches.selfMountCalls().includes(thread))
             : null;
     this.retries = new EstaleRetries(fileSystem, new RepeatedCalls(SystemCall::onceAsleep));
     this.walks = new PathWalks(caches);
     KernelDirectories dentries = new KernelDirectories(records.dentries());
-    caches.ownCalls().findDirectoriesBy(new DirectoryPaths(fileSystem, dentries)::fromRoot);
+    caches.selfMountCalls().findDirectoriesBy(new DirectoryPaths(fileSystem, dentries)::fromRoot);
     RenameRaces races = new RenameRaces(fileSystem, caches, retries, dentries);
     this.lookups = new Lookups(dentries, races, retries, records.isInherited());
     EntryReplies entries = new EntryReplies(fileSystem, caches, dentries);
     ListingThreads listers = new ListingThreads(caches::now);
     this.names = new NameHandlers(fileSystem, caches, entries, retries, listers, lookups, dentries);
 
-    FailedWrites failedWrites = new FailedWrites(caches.ownCalls());
+    FailedWrites failedWrites = new FailedWrites(caches.selfMountCalls());
     this.inodes = new InodeHandlers(fileSystem, caches, retries, failedWrites, dentries);
     this.files =
         new FileHandlers(

@@ -3,7 +3,7 @@ package io.regionfs.fs.fuse.handlers;
 import io.regionfs.base.posix.KernelRelease;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.Syscalls;
-import io.regionfs.fs.fuse.cache.own.OwnCalls;
+import io.regionfs.fs.fuse.cache.own.SelfMountCalls;
 import io.regionfs.fs.fuse.protocol.Request;
 import io.regionfs.fs.fuse.protocol.RequestLayout.Handle;
 import io.regionfs.fs.fuse.protocol.RequestLayout.SetAttr;
@@ -57,7 +57,7 @@ final class FailedWrites {
    */
   private record Failure(long handle, boolean undoable, long size) {}
 
-  private final OwnCalls kernel;
+  private final SelfMountCalls kernel;
 
   /** By thread: its last write that failed. */
   private final Map<Integer, Failure> failures = new ConcurrentHashMap<>();
@@ -77,7 +77,7 @@ final class FailedWrites {
   /** By handle: a size that was refused, and that the kernel still has. */
   private final Map<Long, Long> refused = new ConcurrentHashMap<>();
 
-  FailedWrites(OwnCalls kernel) {
+  FailedWrites(SelfMountCalls kernel) {
     this.kernel = kernel;
   }
 
@@ -117,7 +117,7 @@ final class FailedWrites {
   /** Called before the thread gets the error. */
   void failed(Request write) {
     boolean undoable = UNDOES_ANY || (write.int32(Write.OPEN_FLAGS) & LibC.O_DIRECT) != 0;
-    long size = undoable ? kernel.sizeOf(write.node()) : OwnCalls.UNKNOWN_SIZE;
+    long size = undoable ? kernel.sizeOf(write.node()) : SelfMountCalls.UNKNOWN_SIZE;
     failures.put(write.thread(), new Failure(write.int64(Handle.HANDLE), undoable, size));
   }
 
@@ -183,7 +183,7 @@ final class FailedWrites {
     long asked = setattr.offset(SetAttr.SIZE);
     long now = kernel.sizeOf(setattr.node());
     long least = Math.min(failure.size, now);
-    return least == OwnCalls.UNKNOWN_SIZE
+    return least == SelfMountCalls.UNKNOWN_SIZE
         || (asked >= least && asked <= Math.max(failure.size, now));
   }
 }

@@ -7,13 +7,13 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.InodePermissions;
 import io.regionfs.base.model.Name;
-import io.regionfs.base.model.ProtectedInode;
 import io.regionfs.base.posix.Capabilities;
 import io.regionfs.base.posix.HostFeature;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.mounts.ReadOnlyBinds;
-import io.regionfs.base.posix.processes.Inspections;
+import io.regionfs.base.posix.processes.ProcessInspector;
 import io.regionfs.base.restart.HandleRecords;
 import io.regionfs.base.restart.MountRecords;
 import io.regionfs.fs.FileSystem;
@@ -21,8 +21,8 @@ import io.regionfs.fs.OpenFile;
 import io.regionfs.fs.fuse.cache.KernelCaches;
 import io.regionfs.fs.fuse.cache.PassThrough;
 import io.regionfs.fs.fuse.cache.pages.DropQueue;
+import io.regionfs.fs.fuse.cache.pages.KernelFileUpdater;
 import io.regionfs.fs.fuse.cache.pages.PageCache;
-import io.regionfs.fs.fuse.cache.pages.PageKeeper;
 import io.regionfs.fs.fuse.cache.pages.PageRequest;
 import io.regionfs.fs.fuse.protocol.FuseLimits;
 import io.regionfs.fs.fuse.protocol.Reply;
@@ -95,7 +95,7 @@ final class FileHandlers implements AutoCloseable {
       @Nullable BackingFile backing,
       DirectSplices.Pages pages,
       PageCache.@Nullable Descriptor cache) {
-    @Nullable PageKeeper beforeChange(int thread, boolean throughPages) {
+    @Nullable KernelFileUpdater beforeChange(int thread, boolean throughPages) {
       return cache == null ? null : cache.beforeChange(thread, throughPages);
     }
 
@@ -414,7 +414,7 @@ final class FileHandlers implements AutoCloseable {
       if (opened.pages.areCopied()) {
         caches.pageCache().followSize(opened.inode, file, in.thread());
       }
-      file.read(offset, length, out.staging(), out);
+      file.read(offset, length, out.bounceBuffers(), out);
     } else if (file.hasOrigin()) {
       long request = in.unique();
       try {
@@ -437,7 +437,7 @@ final class FileHandlers implements AutoCloseable {
     } else {
       boolean spliced = splices.begin(in, opened.pages);
       if (opened.cache == null) {
-        file.readPages(offset, length, out.staging(), out);
+        file.readPages(offset, length, out.bounceBuffers(), out);
       } else {
         if (opened.pages.areMapped(opened.cache.isCached())) {
           opened.cache.onMapped();
@@ -521,10 +521,10 @@ final class FileHandlers implements AutoCloseable {
     long reach = append ? Long.MAX_VALUE - offset : length; // other hosts may have appended
     boolean throughPages = wentThroughPages(opened, in.int32(Write.WRITE_FLAGS));
     PageRequest range = new PageRequest(offset, length, in.thread(), in.number());
-    PageKeeper keeper = opened.beforeChange(in.thread(), throughPages);
-    if (keeper != null && throughPages) {
-      keeper.beforeCachedWrite(range);
-      if (keeper.mustBeRepeated(range, in.buffer().address() + in.inBuffer(Write.DATA))) {
+    KernelFileUpdater updater = opened.beforeChange(in.thread(), throughPages);
+    if (updater != null && throughPages) {
+      updater.beforeCachedWrite(range);
+      if (updater.mustBeRepeated(range, in.buffer().address() + in.inBuffer(Write.DATA))) {
         opened.onChanged(); // the pages have its other bytes
         out.error(Errno.EINTR);
         return;
@@ -551,16 +551,16 @@ final class FileHandlers implements AutoCloseable {
         drops.runBriefly(() -> file.dropPages(offset, length));
       }
     }
-    if (keeper == null) {
+    if (updater == null) {
       answer.run();
     } else if (throughPages) {
       boolean kept = length <= MOST_KEPT_WRITE_BYTES;
-      keeper.answerCachedWrite(
+      updater.answerCachedWrite(
           range,
           () -> file.wroteThroughPages(offset, in.buffer(), in.inBuffer(Write.DATA), length, kept),
           answer);
     } else {
-      keeper.answerWrite(offset + length, in.thread(), answer);
+      updater.answerWrite(offset + length, in.thread(), answer);
     }
   }
 
@@ -585,8 +585,8 @@ final class FileHandlers implements AutoCloseable {
   private boolean mayChange(Caller caller, InodeId inode) {
     Attributes file = fileSystem.attributes(inode);
     int thread = caller.pid();
-    return (file.uid() == caller.uid() || fileSystem.permits(file, caller, ProtectedInode.WRITE))
-        && Inspections.PATIENT.of(
+    return (file.uid() == caller.uid() || fileSystem.permits(file, caller, InodePermissions.WRITE))
+        && ProcessInspector.PATIENT.of(
             thread, () -> ReadOnlyBinds.areNotUsedFor(thread, file.shownNumber()), false);
   }
 
@@ -605,15 +605,15 @@ final class FileHandlers implements AutoCloseable {
     long offset = in.offset(Fallocate.OFFSET);
     long length = in.offset(Fallocate.LENGTH);
     checkEnd(offset, length);
-    PageKeeper keeper = opened.beforeChange(in.thread(), false);
+    KernelFileUpdater updater = opened.beforeChange(in.thread(), false);
     killForCaller(in, opened.file);
     try {
       opened.file.allocate(mode, offset, length);
     } finally {
       opened.onChanged();
     }
-    if (keeper != null && (mode == FallocateMode.ALLOCATE || mode == FallocateMode.ZERO_RANGE)) {
-      keeper.answerAllocation(offset + length, in.thread(), out::send);
+    if (updater != null && (mode == FallocateMode.ALLOCATE || mode == FallocateMode.ZERO_RANGE)) {
+      updater.answerAllocation(offset + length, in.thread(), out::send);
     } else {
       out.send();
     }
@@ -650,15 +650,15 @@ final class FileHandlers implements AutoCloseable {
       throw new FsException(Errno.EINVAL, "copy_file_range has no flags");
     }
     killForCaller(in, target.file);
-    PageKeeper keeper = target.beforeChange(in.thread(), false);
+    KernelFileUpdater updater = target.beforeChange(in.thread(), false);
     long copied;
     try {
-      copied = target.file.copyFrom(source.file, from, to, length, out.staging());
+      copied = target.file.copyFrom(source.file, from, to, length, out.bounceBuffers());
     } finally {
       target.onChanged();
     }
-    if (keeper != null && copied > 0) {
-      keeper.answerWrite(to + copied, in.thread(), () -> sendWritten(out, copied));
+    if (updater != null && copied > 0) {
+      updater.answerWrite(to + copied, in.thread(), () -> sendWritten(out, copied));
     } else {
       sendWritten(out, copied);
     }

@@ -20,7 +20,7 @@ record LostFile(InodeId inode) implements OpenFile {
   }
 
   @Override
-  public void read(long offset, int length, TransferBuffer staging, ReadSink sink) {
+  public void read(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
     throw lost();
   }
 

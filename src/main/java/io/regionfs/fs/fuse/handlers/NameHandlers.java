@@ -103,7 +103,7 @@ final class NameHandlers {
     Lookups.Choice choice;
     try {
       choice =
-          caches.ownCalls().includes(thread)
+          caches.selfMountCalls().includes(thread)
               ? lookups.chooseForNode(answer)
               : lookups.choose(thread, answer);
     } catch (FsException e) {

@@ -1,8 +1,8 @@
 package io.regionfs.fs.fuse.handlers;
 
-import static io.regionfs.base.model.ProtectedInode.EXECUTE;
-import static io.regionfs.base.model.ProtectedInode.READ;
-import static io.regionfs.base.model.ProtectedInode.WRITE;
+import static io.regionfs.base.model.InodePermissions.EXECUTE;
+import static io.regionfs.base.model.InodePermissions.READ;
+import static io.regionfs.base.model.InodePermissions.WRITE;
 
 import io.regionfs.base.model.AttributeChange;
 import io.regionfs.base.model.Credentials;
@@ -14,7 +14,7 @@ import io.regionfs.base.model.Name;
 import io.regionfs.base.model.PermissionRules;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.fs.FileSystem;
-import io.regionfs.fs.ProtectedInodes;
+import io.regionfs.fs.InodePermissionsLookup;
 import io.regionfs.fs.fuse.protocol.Opcode;
 import io.regionfs.fs.fuse.protocol.Request;
 import io.regionfs.fs.fuse.protocol.RequestLayout.Header;
@@ -51,7 +51,7 @@ final class RootSquash {
    */
   RootSquash(FileSystem fileSystem, IntPredicate ofNode) {
     this.rules =
-        new PermissionRules(new ProtectedInodes(fileSystem), Credentials.of(NOBODY, NOBODY));
+        new PermissionRules(new InodePermissionsLookup(fileSystem), Credentials.of(NOBODY, NOBODY));
     this.ofNode = ofNode;
   }
 

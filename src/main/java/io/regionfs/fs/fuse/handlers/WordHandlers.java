@@ -2,10 +2,10 @@ package io.regionfs.fs.fuse.handlers;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
-import io.regionfs.base.model.ProtectedInode;
+import io.regionfs.base.model.InodePermissions;
 import io.regionfs.base.model.RequestProgress;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.FileWords;
 import io.regionfs.fs.fuse.protocol.Reply;
@@ -81,16 +81,16 @@ final class WordHandlers {
 
   private boolean mayRead(Request in, WordFile file) {
     return fileSystem.permits(
-        fileSystem.attributes(file.inode()), in.caller(), ProtectedInode.READ);
+        fileSystem.attributes(file.inode()), in.caller(), InodePermissions.READ);
   }
 
   private static void readSealed(WordRequest request, WordCall call, WordFile file, Reply out) {
-    ReadSink.Collector word = new ReadSink.Collector(out.staging());
-    file.file().read(call.offset(), Long.BYTES, out.staging(), word);
+    ReadSink.Collector word = new ReadSink.Collector(out.bounceBuffers());
+    file.file().read(call.offset(), Long.BYTES, out.bounceBuffers(), word);
     if (word.count() < Long.BYTES) {
       throw new FsException(Errno.ENXIO, "the file ends before " + call.end());
     }
-    long value = Memory.getLong(out.staging().address());
+    long value = RawMemory.getLong(out.bounceBuffers().address());
     request.onResult(call, call.resultOf(value));
     if (!call.until().isMetBy(value)) {
       throw endless();

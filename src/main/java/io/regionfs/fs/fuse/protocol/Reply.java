@@ -1,7 +1,7 @@
 package io.regionfs.fs.fuse.protocol;
 
 import io.regionfs.base.model.Errno;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.memory.PageTables;
 import io.regionfs.fs.fuse.protocol.ReplyLayout.Header;
 import io.regionfs.memory.ReadSink;
@@ -27,7 +27,7 @@ public final class Reply implements ReadSink, AutoCloseable {
   private final IntFunction<TransferBuffer> buffers;
   private final long message;
   private final long vectors;
-  private @Nullable TransferBuffer staging;
+  private @Nullable TransferBuffer bounceBuffer;
   private long unique;
   private final boolean ownsStaging;
   private boolean answered;
@@ -42,20 +42,20 @@ public final class Reply implements ReadSink, AutoCloseable {
   public Reply(ReplyChannel channel, IntFunction<TransferBuffer> buffers) {
     this.channel = channel;
     this.buffers = buffers;
-    this.message = Memory.allocate(CAPACITY + 2 * VECTOR_BYTES);
+    this.message = RawMemory.allocate(CAPACITY + 2 * VECTOR_BYTES);
     this.vectors = message + CAPACITY;
     this.ownsStaging = true;
   }
 
   /**
-   * @param staging the caller closes it
+   * @param bounceBuffer the caller closes it
    */
-  public Reply(ReplyChannel channel, TransferBuffer staging) {
+  public Reply(ReplyChannel channel, TransferBuffer bounceBuffer) {
     this.channel = channel;
-    this.buffers = bytes -> staging;
-    this.message = Memory.allocate(CAPACITY + 2 * VECTOR_BYTES);
+    this.buffers = bytes -> bounceBuffer;
+    this.message = RawMemory.allocate(CAPACITY + 2 * VECTOR_BYTES);
     this.vectors = message + CAPACITY;
-    this.staging = staging;
+    this.bounceBuffer = bounceBuffer;
     this.ownsStaging = false;
   }
 
@@ -86,11 +86,11 @@ public final class Reply implements ReadSink, AutoCloseable {
 
   /** A field of the reply that was sent, unless that had data of a file. */
   public int sentInt32(int at) {
-    return Memory.getInt(message + at);
+    return RawMemory.getInt(message + at);
   }
 
   public long sentInt64(int at) {
-    return Memory.getLong(message + at);
+    return RawMemory.getLong(message + at);
   }
 
   /**
@@ -115,34 +115,34 @@ public final class Reply implements ReadSink, AutoCloseable {
   }
 
   /** Where a read may assemble its bytes; the same for all reads of this thread. */
-  public TransferBuffer staging() {
-    TransferBuffer buffer = staging;
+  public TransferBuffer bounceBuffers() {
+    TransferBuffer buffer = bounceBuffer;
     if (buffer == null) {
       buffer = buffers.apply(FuseLimits.BUFFER_BYTES);
-      staging = buffer;
+      bounceBuffer = buffer;
     }
     return buffer;
   }
 
   public void int16(int at, int value) {
-    Memory.putShort(message + at, (short) value);
+    RawMemory.putShort(message + at, (short) value);
   }
 
   public void int32(int at, int value) {
-    Memory.putInt(message + at, value);
+    RawMemory.putInt(message + at, value);
   }
 
   public void int64(int at, long value) {
-    Memory.putLong(message + at, value);
+    RawMemory.putLong(message + at, value);
   }
 
   public void bytes(int at, byte[] value) {
-    Memory.put(message + at, value, 0, value.length);
+    RawMemory.put(message + at, value, 0, value.length);
   }
 
   /** Writes zeros from the end of the header up to {@code end}. */
   public void clear(int end) {
-    Memory.fill(message + Header.BYTES, end - Header.BYTES, (byte) 0);
+    RawMemory.fill(message + Header.BYTES, end - Header.BYTES, (byte) 0);
   }
 
   /** Sends success without data. */
@@ -165,8 +165,8 @@ public final class Reply implements ReadSink, AutoCloseable {
 
   private boolean send(int end, int error) {
     header(end, error);
-    Memory.putLong(vectors, message);
-    Memory.putLong(vectors + 8, end);
+    RawMemory.putLong(vectors, message);
+    RawMemory.putLong(vectors + 8, end);
     return channel.send(vectors, 1);
   }
 
@@ -176,9 +176,9 @@ public final class Reply implements ReadSink, AutoCloseable {
     }
     answered = true;
     succeeded = error == 0;
-    Memory.putInt(message + Header.LENGTH, length);
-    Memory.putInt(message + Header.ERROR, error);
-    Memory.putLong(message + Header.UNIQUE, unique);
+    RawMemory.putInt(message + Header.LENGTH, length);
+    RawMemory.putInt(message + Header.ERROR, error);
+    RawMemory.putLong(message + Header.UNIQUE, unique);
   }
 
   /** The bytes at this address are in a buffer that this process has filled, as the staging one. */
@@ -192,24 +192,24 @@ public final class Reply implements ReadSink, AutoCloseable {
     dataBytes = length;
     if (length > 0
         && address != residentAddress
-        && (staging == null || address != staging.address())) {
+        && (bounceBuffer == null || address != bounceBuffer.address())) {
       // A page fault while the kernel copies would give EIO if this process were killed then.
       PageTables.populateForReading(address, length);
     }
-    Memory.putLong(vectors, message);
-    Memory.putLong(vectors + 8, Header.BYTES);
-    Memory.putLong(vectors + VECTOR_BYTES, address);
-    Memory.putLong(vectors + VECTOR_BYTES + 8, length);
+    RawMemory.putLong(vectors, message);
+    RawMemory.putLong(vectors + 8, Header.BYTES);
+    RawMemory.putLong(vectors + VECTOR_BYTES, address);
+    RawMemory.putLong(vectors + VECTOR_BYTES + 8, length);
     // If the reader is gone, there is nothing to undo.
     var _ = channel.send(vectors, length == 0 ? 1 : 2);
   }
 
   @Override
   public void close() {
-    TransferBuffer buffer = staging;
+    TransferBuffer buffer = bounceBuffer;
     if (buffer != null && ownsStaging) {
       buffer.close();
     }
-    Memory.free(message);
+    RawMemory.free(message);
   }
 }

@@ -5,7 +5,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Name;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.fuse.protocol.RequestLayout.Header;
 import io.regionfs.fs.fuse.protocol.RequestLayout.Lock;
 import io.regionfs.memory.TransferBuffer;
@@ -159,12 +159,12 @@ public final class Request {
 
   public int int32(int at) {
     check(at, Integer.BYTES);
-    return Memory.getInt(address(at));
+    return RawMemory.getInt(address(at));
   }
 
   public long int64(int at) {
     check(at, Long.BYTES);
-    return Memory.getLong(address(at));
+    return RawMemory.getLong(address(at));
   }
 
   /** A position or size in a file; EINVAL if negative. */
@@ -192,14 +192,14 @@ public final class Request {
   public byte[] bytes(int at, int count) {
     check(at, count);
     byte[] bytes = new byte[count];
-    Memory.get(address(at), bytes, 0, count);
+    RawMemory.get(address(at), bytes, 0, count);
     return bytes;
   }
 
   /** The bytes before the next NUL; the next string begins one after that NUL. */
   public byte[] string(int at) {
     int end = at;
-    while (end < length && Memory.getByte(address(end)) != 0) {
+    while (end < length && RawMemory.getByte(address(end)) != 0) {
       end++;
     }
     check(at, end - at + 1);

@@ -3,10 +3,10 @@ package io.regionfs.fs.fuse.races;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.regionfs.base.model.Name;
-import io.regionfs.base.posix.FilesAt;
-import io.regionfs.base.posix.NativeText;
+import io.regionfs.base.posix.AtSyscalls;
+import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.Syscalls;
-import io.regionfs.base.posix.processes.Inspections;
+import io.regionfs.base.posix.processes.ProcessInspector;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -29,7 +29,7 @@ record RenamePaths(String source, String target) {
   /** Empty if the call is no rename, or the thread's memory cannot be read in time. */
   static Optional<RenamePaths> of(int thread, SystemCall call) {
     return call.isRename()
-        ? Inspections.BRIEF.of(
+        ? ProcessInspector.BRIEF.of(
             thread, () -> read(Path.of("/proc/" + thread), call), Optional.empty())
         : Optional.empty();
   }
@@ -39,8 +39,8 @@ record RenamePaths(String source, String target) {
       return Optional.of(
           call.number() == Syscalls.RENAME
               ? new RenamePaths(
-                  read(thread, FilesAt.AT_FDCWD, call.first()),
-                  read(thread, FilesAt.AT_FDCWD, call.second()))
+                  read(thread, AtSyscalls.AT_FDCWD, call.first()),
+                  read(thread, AtSyscalls.AT_FDCWD, call.second()))
               : new RenamePaths(
                   read(thread, (int) call.first(), call.second()),
                   read(thread, (int) call.third(), call.fourth())));
@@ -62,12 +62,12 @@ record RenamePaths(String source, String target) {
     if (path.startsWith("/")) {
       return path;
     }
-    Path link = thread.resolve(directory == FilesAt.AT_FDCWD ? "cwd" : "fd/" + directory);
-    return NativeText.of(Files.readSymbolicLink(link)) + "/" + path;
+    Path link = thread.resolve(directory == AtSyscalls.AT_FDCWD ? "cwd" : "fd/" + directory);
+    return RawNames.of(Files.readSymbolicLink(link)) + "/" + path;
   }
 
   private static String join(Path top, List<Name> names) {
-    StringBuilder path = new StringBuilder(NativeText.of(top));
+    StringBuilder path = new StringBuilder(RawNames.of(top));
     names.forEach(name -> path.append('/').append(new String(name.bytes(), ISO_8859_1)));
     return path.toString();
   }

@@ -226,7 +226,7 @@ public final class RenameRaces {
   /** Whether the call's own arguments show that it renames one of the sources to the target. */
   private boolean renames(int thread, SystemCall call, List<Place> sources, Place target) {
     RenamePaths given = RenamePaths.of(thread, call).orElse(null);
-    Path mountPoint = caches.ownCalls().mountPoint();
+    Path mountPoint = caches.selfMountCalls().mountPoint();
     if (given == null || mountPoint == null) {
       return false;
     }

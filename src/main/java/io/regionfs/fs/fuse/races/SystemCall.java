@@ -3,9 +3,9 @@ package io.regionfs.fs.fuse.races;
 import io.regionfs.base.posix.HostFeature;
 import io.regionfs.base.posix.HostFeatures;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.Syscalls;
-import io.regionfs.base.posix.processes.Inspections;
+import io.regionfs.base.posix.processes.ProcessInspector;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -82,7 +82,7 @@ public record SystemCall(
 
   private static SystemCall inspect(int thread, int mostLooks) {
     return HostFeatures.ofThisProcess().has(HostFeature.TRACING)
-        ? Inspections.BRIEF.of(thread, () -> read(thread, mostLooks), HIDDEN)
+        ? ProcessInspector.BRIEF.of(thread, () -> read(thread, mostLooks), HIDDEN)
         : HIDDEN;
   }
 
@@ -107,7 +107,7 @@ public record SystemCall(
       return "";
     }
     ByteBuffer text = TEXT.get();
-    long bytes = LibC.INSTANCE.read(fd, Memory.addressOf(text), BYTES);
+    long bytes = LibC.INSTANCE.read(fd, RawMemory.addressOf(text), BYTES);
     LibC.INSTANCE.close(fd);
     byte[] read = new byte[(int) Math.max(0, bytes)];
     text.get(0, read);

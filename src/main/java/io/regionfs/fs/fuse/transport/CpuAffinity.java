@@ -1,7 +1,7 @@
 package io.regionfs.fs.fuse.transport;
 
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -27,15 +27,15 @@ public final class CpuAffinity {
   private final Set<Integer> pinned = ConcurrentHashMap.newKeySet();
 
   CpuAffinity() {
-    long mask = Memory.allocate(MASK_BYTES);
+    long mask = RawMemory.allocate(MASK_BYTES);
     try {
-      Memory.fill(mask, MASK_BYTES, (byte) 0);
+      RawMemory.fill(mask, MASK_BYTES, (byte) 0);
       if (LIBC.sched_getaffinity(0, MASK_BYTES, mask) < 0) {
         throw new IllegalStateException("sched_getaffinity: errno " + LibC.errno());
       }
-      Memory.get(mask, all, 0, MASK_BYTES);
+      RawMemory.get(mask, all, 0, MASK_BYTES);
     } finally {
-      Memory.free(mask);
+      RawMemory.free(mask);
     }
   }
 
@@ -52,29 +52,29 @@ public final class CpuAffinity {
   /** Pins the calling thread to a CPU, if the CPU exists and the process may use it. */
   void pin(int cpu, int thisThread) {
     pinned.add(thisThread);
-    long mask = Memory.allocate(MASK_BYTES);
+    long mask = RawMemory.allocate(MASK_BYTES);
     try {
-      Memory.fill(mask, MASK_BYTES, (byte) 0);
-      Memory.putByte(mask + cpu / 8, (byte) (1 << (cpu % 8)));
+      RawMemory.fill(mask, MASK_BYTES, (byte) 0);
+      RawMemory.putByte(mask + cpu / 8, (byte) (1 << (cpu % 8)));
       if (LIBC.sched_setaffinity(0, MASK_BYTES, mask) != 0) {
         LOG.debug("CPU {} is not for us: errno {}", cpu, LibC.errno());
       }
     } finally {
-      Memory.free(mask);
+      RawMemory.free(mask);
     }
   }
 
   /** Pins the calling thread for the time of a task. */
   void runOn(int cpu, Runnable task) {
     int thread = LIBC.gettid();
-    long mask = Memory.allocate(MASK_BYTES);
+    long mask = RawMemory.allocate(MASK_BYTES);
     try {
       pin(cpu, thread);
       task.run();
     } finally {
       forget(thread);
       unpin(thread, mask);
-      Memory.free(mask);
+      RawMemory.free(mask);
     }
   }
 
@@ -85,7 +85,7 @@ public final class CpuAffinity {
 
   /** Lets threads run on all CPUs if they inherited the mask of a pinned thread. */
   void sweep() {
-    long mask = Memory.allocate(MASK_BYTES);
+    long mask = RawMemory.allocate(MASK_BYTES);
     try (DirectoryStream<Path> threads = Files.newDirectoryStream(TASKS)) {
       for (Path entry : threads) {
         int thread = Integer.parseInt(entry.getFileName().toString());
@@ -96,23 +96,23 @@ public final class CpuAffinity {
     } catch (IOException e) {
       LOG.debug("Threads cannot be listed", e);
     } finally {
-      Memory.free(mask);
+      RawMemory.free(mask);
     }
   }
 
   private void unpin(int thread, long mask) {
-    Memory.put(mask, all, 0, MASK_BYTES);
+    RawMemory.put(mask, all, 0, MASK_BYTES);
     LIBC.sched_setaffinity(thread, MASK_BYTES, mask);
   }
 
   private static boolean isOnOneCpu(int thread, long mask) {
-    Memory.fill(mask, MASK_BYTES, (byte) 0);
+    RawMemory.fill(mask, MASK_BYTES, (byte) 0);
     if (LIBC.sched_getaffinity(thread, MASK_BYTES, mask) < 0) {
       return false; // the thread has ended
     }
     int cpus = 0;
     for (int at = 0; at < MASK_BYTES; at += Long.BYTES) {
-      cpus += Long.bitCount(Memory.getLong(mask + at));
+      cpus += Long.bitCount(RawMemory.getLong(mask + at));
     }
     return cpus == 1;
   }

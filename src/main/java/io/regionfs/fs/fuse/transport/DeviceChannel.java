@@ -2,7 +2,7 @@ package io.regionfs.fs.fuse.transport;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.fuse.protocol.FuseChannel;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,10 +32,10 @@ public final class DeviceChannel implements FuseChannel {
 
   /** False if the mount has ended. */
   public boolean isConnected() {
-    long pollfd = Memory.allocate(Long.BYTES);
-    Memory.putLong(pollfd, Integer.toUnsignedLong(fd)); // without events, only an error counts
+    long pollfd = RawMemory.allocate(Long.BYTES);
+    RawMemory.putLong(pollfd, Integer.toUnsignedLong(fd)); // without events, only an error counts
     boolean connected = LIBC.poll(pollfd, 1, 0) <= 0;
-    Memory.free(pollfd);
+    RawMemory.free(pollfd);
     return connected;
   }
 
@@ -106,27 +106,27 @@ public final class DeviceChannel implements FuseChannel {
 
   @Override
   public int openBacking(int file) {
-    long map = Memory.allocate(BACKING_MAP_BYTES);
+    long map = RawMemory.allocate(BACKING_MAP_BYTES);
     try {
-      Memory.putLong(map, Integer.toUnsignedLong(file)); // little-endian
-      Memory.putLong(map + Long.BYTES, 0);
+      RawMemory.putLong(map, Integer.toUnsignedLong(file)); // little-endian
+      RawMemory.putLong(map + Long.BYTES, 0);
       int id = LIBC.ioctl(fd, BACKING_OPEN, map);
       return id >= 0 ? id : -LibC.errno();
     } finally {
-      Memory.free(map);
+      RawMemory.free(map);
     }
   }
 
   @Override
   public void closeBacking(int id) {
-    long argument = Memory.allocate(Integer.BYTES);
+    long argument = RawMemory.allocate(Integer.BYTES);
     try {
-      Memory.putInt(argument, id);
+      RawMemory.putInt(argument, id);
       if (LIBC.ioctl(fd, BACKING_CLOSE, argument) < 0) {
         LOG.debug("The kernel has let go of file {} already (errno {})", id, LibC.errno());
       }
     } finally {
-      Memory.free(argument);
+      RawMemory.free(argument);
     }
   }
 }

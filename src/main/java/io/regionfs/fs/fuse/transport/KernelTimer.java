@@ -1,7 +1,7 @@
 package io.regionfs.fs.fuse.transport;
 
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 
 /**
  * A timerfd. Unlike the time limit of a wait in Java, it can be set without waking the thread that
@@ -26,8 +26,8 @@ final class KernelTimer implements AutoCloseable {
     if (fd < 0) {
       throw new IllegalStateException("no timerfd: errno " + LibC.errno());
     }
-    memory = Memory.allocate(ITIMERSPEC_BYTES + Long.BYTES);
-    Memory.fill(memory, ITIMERSPEC_BYTES, (byte) 0);
+    memory = RawMemory.allocate(ITIMERSPEC_BYTES + Long.BYTES);
+    RawMemory.fill(memory, ITIMERSPEC_BYTES, (byte) 0);
   }
 
   /**
@@ -36,7 +36,7 @@ final class KernelTimer implements AutoCloseable {
    * @param nanos more than 0, and less than a second
    */
   void set(long nanos) {
-    Memory.putLong(memory + VALUE_NANOS, nanos);
+    RawMemory.putLong(memory + VALUE_NANOS, nanos);
     LIBC.timerfd_settime(fd, 0, memory, 0);
   }
 
@@ -48,6 +48,6 @@ final class KernelTimer implements AutoCloseable {
   @Override
   public void close() {
     LIBC.close(fd);
-    Memory.free(memory);
+    RawMemory.free(memory);
   }
 }

@@ -2,7 +2,7 @@ package io.regionfs.fs.fuse.transport;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.Syscalls;
 import java.io.IOException;
 
@@ -52,24 +52,24 @@ public final class Ring {
 
   private Ring(int fd, long parameters) throws IOException {
     this.fd = fd;
-    int entries = Memory.getInt(parameters);
-    int completions = Memory.getInt(parameters + 4);
+    int entries = RawMemory.getInt(parameters);
+    int completions = RawMemory.getInt(parameters + 4);
     long sq = parameters + SQ_OFFSETS;
     long cq = parameters + CQ_OFFSETS;
     ringsBytes =
         Math.max(
-            Memory.getInt(sq + 24) + entries * 4L,
-            Memory.getInt(cq + 20) + completions * (long) CQE_BYTES);
+            RawMemory.getInt(sq + 24) + entries * 4L,
+            RawMemory.getInt(cq + 20) + completions * (long) CQE_BYTES);
     rings = map(ringsBytes, 0);
     sqesBytes = entries * (long) SQE_BYTES;
     sqes = mapEntries();
-    sqTailAt = rings + Memory.getInt(sq + 4);
-    sqMask = Memory.getInt(rings + Memory.getInt(sq + 8));
-    sqArray = rings + Memory.getInt(sq + 24);
-    cqHeadAt = rings + Memory.getInt(cq);
-    cqTailAt = rings + Memory.getInt(cq + 4);
-    cqMask = Memory.getInt(rings + Memory.getInt(cq + 8));
-    cqes = rings + Memory.getInt(cq + 20);
+    sqTailAt = rings + RawMemory.getInt(sq + 4);
+    sqMask = RawMemory.getInt(rings + RawMemory.getInt(sq + 8));
+    sqArray = rings + RawMemory.getInt(sq + 24);
+    cqHeadAt = rings + RawMemory.getInt(cq);
+    cqTailAt = rings + RawMemory.getInt(cq + 4);
+    cqMask = RawMemory.getInt(rings + RawMemory.getInt(cq + 8));
+    cqes = rings + RawMemory.getInt(cq + 20);
   }
 
   private long mapEntries() throws IOException {
@@ -95,12 +95,12 @@ public final class Ring {
    * @throws IOException if the kernel refuses to make a ring
    */
   static Ring open(int entries) throws IOException {
-    long parameters = Memory.allocate(PARAMETERS_BYTES);
+    long parameters = RawMemory.allocate(PARAMETERS_BYTES);
     int fd = -1;
     boolean opened = false;
     try {
-      Memory.fill(parameters, PARAMETERS_BYTES, (byte) 0);
-      Memory.putInt(parameters + 8, SETUP_SQE128);
+      RawMemory.fill(parameters, PARAMETERS_BYTES, (byte) 0);
+      RawMemory.putInt(parameters + 8, SETUP_SQE128);
       fd = (int) LIBC.syscall(Syscalls.IO_URING_SETUP, entries, parameters, 0, 0, 0, 0);
       if (fd < 0) {
         throw new IOException("no io_uring can be made: errno " + LibC.errno());
@@ -109,7 +109,7 @@ public final class Ring {
       opened = true;
       return ring;
     } finally {
-      Memory.free(parameters);
+      RawMemory.free(parameters);
       if (fd >= 0 && !opened) {
         LIBC.close(fd);
       }
@@ -119,7 +119,7 @@ public final class Ring {
   /** Prepares a poll, which completes once, when the descriptor is readable. */
   void preparePoll(int descriptor, long userData) {
     long sqe = next(POLL_ADD, descriptor, userData);
-    Memory.putInt(sqe + POLL_EVENTS, LibC.POLLIN);
+    RawMemory.putInt(sqe + POLL_EVENTS, LibC.POLLIN);
     advance();
   }
 
@@ -131,28 +131,28 @@ public final class Ring {
    */
   void prepareCommand(int fuse, int command, long iovecs, int queue, long commit, long userData) {
     long sqe = next(URING_CMD, fuse, userData);
-    Memory.putInt(sqe + COMMAND, command);
-    Memory.putLong(sqe + ADDRESS, iovecs);
-    Memory.putInt(sqe + LENGTH, iovecs == 0 ? 0 : 2);
-    Memory.putLong(sqe + COMMAND_DATA + 8, commit);
-    Memory.putShort(sqe + COMMAND_DATA + 16, (short) queue);
+    RawMemory.putInt(sqe + COMMAND, command);
+    RawMemory.putLong(sqe + ADDRESS, iovecs);
+    RawMemory.putInt(sqe + LENGTH, iovecs == 0 ? 0 : 2);
+    RawMemory.putLong(sqe + COMMAND_DATA + 8, commit);
+    RawMemory.putShort(sqe + COMMAND_DATA + 16, (short) queue);
     advance();
   }
 
   private long next(int opcode, int descriptor, long userData) {
     long sqe = sqes + (sqTail & sqMask) * (long) SQE_BYTES;
-    Memory.fill(sqe, SQE_BYTES, (byte) 0);
-    Memory.putByte(sqe + OPCODE, (byte) opcode);
-    Memory.putInt(sqe + DESCRIPTOR, descriptor);
-    Memory.putLong(sqe + USER_DATA, userData);
+    RawMemory.fill(sqe, SQE_BYTES, (byte) 0);
+    RawMemory.putByte(sqe + OPCODE, (byte) opcode);
+    RawMemory.putInt(sqe + DESCRIPTOR, descriptor);
+    RawMemory.putLong(sqe + USER_DATA, userData);
     return sqe;
   }
 
   private void advance() {
-    Memory.putInt(sqArray + (sqTail & sqMask) * 4L, sqTail & sqMask);
+    RawMemory.putInt(sqArray + (sqTail & sqMask) * 4L, sqTail & sqMask);
     sqTail++;
     unsubmitted++;
-    Memory.putIntVolatile(sqTailAt, sqTail);
+    RawMemory.putIntVolatile(sqTailAt, sqTail);
   }
 
   /**
@@ -178,22 +178,22 @@ public final class Ring {
 
   /** The address of the next completion, struct io_uring_cqe, or 0; {@link #seen} frees it. */
   long completion() {
-    return cqHead == Memory.getIntVolatile(cqTailAt)
+    return cqHead == RawMemory.getIntVolatile(cqTailAt)
         ? 0
         : cqes + (cqHead & cqMask) * (long) CQE_BYTES;
   }
 
   static long userData(long completion) {
-    return Memory.getLong(completion);
+    return RawMemory.getLong(completion);
   }
 
   static int result(long completion) {
-    return Memory.getInt(completion + 8);
+    return RawMemory.getInt(completion + 8);
   }
 
   void seen() {
     cqHead++;
-    Memory.putIntVolatile(cqHeadAt, cqHead);
+    RawMemory.putIntVolatile(cqHeadAt, cqHead);
   }
 
   void close() {

@@ -2,7 +2,7 @@ package io.regionfs.fs.fuse.transport;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.model.Errno;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.fuse.protocol.FuseLimits;
 import io.regionfs.fs.fuse.protocol.Reply;
 import io.regionfs.fs.fuse.protocol.ReplyChannel;
@@ -86,8 +86,8 @@ public final class RingRequestSource implements RequestSource, ReplyChannel {
     this.waits = waits;
     this.ring = Ring.open(ENTRIES);
     this.buffer = buffers.apply(FuseLimits.BUFFER_BYTES);
-    this.header = Memory.allocate(HEADER_BYTES + IOVECS_BYTES);
-    Memory.fill(header, HEADER_BYTES, (byte) 0);
+    this.header = RawMemory.allocate(HEADER_BYTES + IOVECS_BYTES);
+    RawMemory.fill(header, HEADER_BYTES, (byte) 0);
     this.request = new Request(buffer);
     this.reply = new Reply(this, buffer);
     ring.preparePoll(stop, STOP);
@@ -100,10 +100,10 @@ public final class RingRequestSource implements RequestSource, ReplyChannel {
    */
   int register() {
     long iovecs = header + HEADER_BYTES;
-    Memory.putLong(iovecs, header);
-    Memory.putLong(iovecs + 8, HEADER_BYTES);
-    Memory.putLong(iovecs + 16, buffer.address());
-    Memory.putLong(iovecs + 24, FuseLimits.BUFFER_BYTES);
+    RawMemory.putLong(iovecs, header);
+    RawMemory.putLong(iovecs + 8, HEADER_BYTES);
+    RawMemory.putLong(iovecs + 16, buffer.address());
+    RawMemory.putLong(iovecs + 24, FuseLimits.BUFFER_BYTES);
     ring.prepareCommand(fuse, REGISTER, iovecs, queue, 0, ENTRY);
     int errno = ring.enter(0);
     long completion = ring.completion();
@@ -146,9 +146,9 @@ public final class RingRequestSource implements RequestSource, ReplyChannel {
 
   /** Moves the struct directly behind the header, where {@link RequestLayout} expects it. */
   private synchronized void split() {
-    int bytes = Memory.getInt(header + Header.LENGTH);
-    int structEnd = Math.min(STRUCT, bytes - Memory.getInt(header + PAYLOAD_BYTES));
-    Memory.copy(header + STRUCT, header + Header.BYTES, structEnd - Header.BYTES);
+    int bytes = RawMemory.getInt(header + Header.LENGTH);
+    int structEnd = Math.min(STRUCT, bytes - RawMemory.getInt(header + PAYLOAD_BYTES));
+    RawMemory.copy(header + STRUCT, header + Header.BYTES, structEnd - Header.BYTES);
     request.received(header, structEnd, bytes);
     owesReply = true;
     settled = false;
@@ -158,17 +158,17 @@ public final class RingRequestSource implements RequestSource, ReplyChannel {
 
   @Override
   public synchronized boolean send(long vectors, int count) {
-    long message = Memory.getLong(vectors);
-    int built = (int) Memory.getLong(vectors + 8) - ReplyLayout.Header.BYTES;
-    error = Memory.getInt(message + ReplyLayout.Header.ERROR);
-    Memory.copy(message + ReplyLayout.Header.BYTES, buffer.address(), built);
+    long message = RawMemory.getLong(vectors);
+    int built = (int) RawMemory.getLong(vectors + 8) - ReplyLayout.Header.BYTES;
+    error = RawMemory.getInt(message + ReplyLayout.Header.ERROR);
+    RawMemory.copy(message + ReplyLayout.Header.BYTES, buffer.address(), built);
     payload = built;
     if (count > 1) {
-      long data = Memory.getLong(vectors + 16);
-      int bytes = (int) Memory.getLong(vectors + 24);
+      long data = RawMemory.getLong(vectors + 16);
+      int bytes = (int) RawMemory.getLong(vectors + 24);
       long to = buffer.address() + built;
       if (data != to) {
-        Memory.copy(data, to, bytes);
+        RawMemory.copy(data, to, bytes);
       }
       payload += bytes;
     }
@@ -221,11 +221,11 @@ public final class RingRequestSource implements RequestSource, ReplyChannel {
     if (owesReply) {
       owesReply = false;
       long unique = request.unique();
-      Memory.putInt(header + ReplyLayout.Header.LENGTH, ReplyLayout.Header.BYTES + payload);
-      Memory.putInt(header + ReplyLayout.Header.ERROR, error);
-      Memory.putLong(header + ReplyLayout.Header.UNIQUE, unique);
-      Memory.putInt(header + PAYLOAD_BYTES, payload);
-      long id = Memory.getLong(header + COMMIT_ID);
+      RawMemory.putInt(header + ReplyLayout.Header.LENGTH, ReplyLayout.Header.BYTES + payload);
+      RawMemory.putInt(header + ReplyLayout.Header.ERROR, error);
+      RawMemory.putLong(header + ReplyLayout.Header.UNIQUE, unique);
+      RawMemory.putInt(header + PAYLOAD_BYTES, payload);
+      long id = RawMemory.getLong(header + COMMIT_ID);
       ring.prepareCommand(fuse, COMMIT_AND_FETCH, 0, queue, id, ENTRY);
     }
   }
@@ -264,7 +264,7 @@ public final class RingRequestSource implements RequestSource, ReplyChannel {
       ring.close();
       reply.close();
       buffer.close();
-      Memory.free(header);
+      RawMemory.free(header);
     }
   }
 }

@@ -1,7 +1,7 @@
 package io.regionfs.fs.fuse.transport;
 
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.fuse.protocol.Opcode;
 import io.regionfs.fs.fuse.protocol.Request;
 import io.regionfs.fs.fuse.protocol.RequestLayout.GetXattr;
@@ -33,9 +33,9 @@ public final class SelfRequest implements AutoCloseable {
   }
 
   private static long text(byte[] bytes) {
-    long address = Memory.allocate(bytes.length + 1);
-    Memory.put(address, bytes, 0, bytes.length);
-    Memory.putByte(address + bytes.length, (byte) 0);
+    long address = RawMemory.allocate(bytes.length + 1);
+    RawMemory.put(address, bytes, 0, bytes.length);
+    RawMemory.putByte(address + bytes.length, (byte) 0);
     return address;
   }
 
@@ -54,7 +54,7 @@ public final class SelfRequest implements AutoCloseable {
 
   @Override
   public void close() {
-    Memory.free(path);
-    Memory.free(name);
+    RawMemory.free(path);
+    RawMemory.free(name);
   }
 }

@@ -2,7 +2,7 @@ package io.regionfs.fs.fuse.transport;
 
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.fuse.protocol.Opcode;
 import io.regionfs.fs.fuse.protocol.RequestLayout.Header;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
@@ -44,7 +44,7 @@ public final class SpinningChannel extends NonBlockingChannel {
   private int caller;
 
   /** A struct pollfd, for the thread that has the turn. */
-  private final long pollfd = Memory.allocate(POLLFD_BYTES);
+  private final long pollfd = RawMemory.allocate(POLLFD_BYTES);
 
   private static final class Receiver {
     boolean hasTurn;
@@ -117,8 +117,8 @@ public final class SpinningChannel extends NonBlockingChannel {
     if (me.request == 0) {
       return;
     }
-    int opcode = Memory.getInt(me.request + Header.OPCODE);
-    boolean ofRoot = Memory.getLong(me.request + Header.NODE) == InodeId.ROOT.value();
+    int opcode = RawMemory.getInt(me.request + Header.OPCODE);
+    boolean ofRoot = RawMemory.getLong(me.request + Header.NODE) == InodeId.ROOT.value();
     me.request = 0;
     unnoted.readLock().unlock();
     if (opcode == Opcode.INTERRUPT || (opcode == Opcode.GETXATTR && ofRoot)) {
@@ -129,10 +129,10 @@ public final class SpinningChannel extends NonBlockingChannel {
 
   /** Read-ahead and asynchronous I/O name a thread that does not wait for them. */
   private static int callerOf(long request) {
-    int opcode = Memory.getInt(request + Header.OPCODE);
+    int opcode = RawMemory.getInt(request + Header.OPCODE);
     return opcode == Opcode.READ || opcode == Opcode.WRITE
         ? 0
-        : Memory.getInt(request + Header.PID);
+        : RawMemory.getInt(request + Header.PID);
   }
 
   @Override
@@ -157,8 +157,8 @@ public final class SpinningChannel extends NonBlockingChannel {
   }
 
   private void awaitRequest() {
-    Memory.putInt(pollfd, fd);
-    Memory.putInt(pollfd + EVENTS, LibC.POLLIN);
+    RawMemory.putInt(pollfd, fd);
+    RawMemory.putInt(pollfd + EVENTS, LibC.POLLIN);
     LIBC.poll(pollfd, 1, -1); // the next read shows the result
   }
 
@@ -171,6 +171,6 @@ public final class SpinningChannel extends NonBlockingChannel {
   @Override
   public void close() {
     turn.close();
-    Memory.free(pollfd);
+    RawMemory.free(pollfd);
   }
 }

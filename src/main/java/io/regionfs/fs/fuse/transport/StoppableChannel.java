@@ -1,7 +1,7 @@
 package io.regionfs.fs.fuse.transport;
 
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 
 /**
  * The open /dev/fuse of a mount whose requests come over io_uring. Only FORGET and INTERRUPT arrive
@@ -16,7 +16,7 @@ public final class StoppableChannel extends NonBlockingChannel {
   private final int stop;
 
   /** Two struct pollfd. The results that poll(2) writes into them are ignored. */
-  private final long pollfds = Memory.allocate(2 * POLLFD_BYTES);
+  private final long pollfds = RawMemory.allocate(2 * POLLFD_BYTES);
 
   private volatile boolean stopped;
 
@@ -29,10 +29,10 @@ public final class StoppableChannel extends NonBlockingChannel {
     if (stop < 0) {
       throw new IllegalStateException("no eventfd: errno " + LibC.errno());
     }
-    Memory.putInt(pollfds, fd);
-    Memory.putInt(pollfds + EVENTS, LibC.POLLIN);
-    Memory.putInt(pollfds + POLLFD_BYTES, stop);
-    Memory.putInt(pollfds + POLLFD_BYTES + EVENTS, LibC.POLLIN);
+    RawMemory.putInt(pollfds, fd);
+    RawMemory.putInt(pollfds + EVENTS, LibC.POLLIN);
+    RawMemory.putInt(pollfds + POLLFD_BYTES, stop);
+    RawMemory.putInt(pollfds + POLLFD_BYTES + EVENTS, LibC.POLLIN);
   }
 
   /** An eventfd that is readable after {@link #stop}. */
@@ -43,10 +43,10 @@ public final class StoppableChannel extends NonBlockingChannel {
   /** From now on {@link #receive} returns {@link #END}. */
   void stop() {
     stopped = true;
-    long one = Memory.allocate(Long.BYTES);
-    Memory.putLong(one, 1);
+    long one = RawMemory.allocate(Long.BYTES);
+    RawMemory.putLong(one, 1);
     LIBC.write(stop, one, Long.BYTES);
-    Memory.free(one);
+    RawMemory.free(one);
   }
 
   @Override
@@ -64,6 +64,6 @@ public final class StoppableChannel extends NonBlockingChannel {
   @Override
   public void close() {
     LIBC.close(stop);
-    Memory.free(pollfds);
+    RawMemory.free(pollfds);
   }
 }

@@ -5,7 +5,7 @@ import io.regionfs.base.model.ExtentSet;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.io.IOException;
 import java.nio.charset.Charset;
 import java.nio.file.Files;
@@ -97,13 +97,13 @@ public final class BackingFiles {
 
   /** Writes {@link #path} to memory, for the C library. This takes a tenth of the time. */
   public void putPath(InodeId inode, long address) {
-    Memory.put(address, prefix, 0, prefix.length);
+    RawMemory.put(address, prefix, 0, prefix.length);
     long at = address + prefix.length;
     for (int shift = Long.SIZE - 4; shift >= 0; shift -= 4) {
       int digit = (int) (inode.value() >>> shift) & 0xf;
-      Memory.putByte(at++, (byte) (digit < 10 ? '0' + digit : 'a' + digit - 10));
+      RawMemory.putByte(at++, (byte) (digit < 10 ? '0' + digit : 'a' + digit - 10));
     }
-    Memory.putByte(at, (byte) 0);
+    RawMemory.putByte(at, (byte) 0);
   }
 
   public Path path(InodeId inode) {
@@ -176,10 +176,10 @@ public final class BackingFiles {
    * byte can give memory to 2 MiB.
    */
   private static void reserveHuge(int fd, long from, long to) {
-    long first = Pages.upHuge(from);
-    long end = to & -Pages.HUGE_BYTES;
-    for (long at = first; at < end; at += Pages.CHUNK_BYTES) {
-      long bytes = Math.min(Pages.CHUNK_BYTES, end - at);
+    long first = TmpfsPages.upHuge(from);
+    long end = to & -TmpfsPages.HUGE_BYTES;
+    for (long at = first; at < end; at += TmpfsPages.CHUNK_BYTES) {
+      long bytes = Math.min(TmpfsPages.CHUNK_BYTES, end - at);
       long address = C.mmap(0, bytes, LibC.PROT_READ | LibC.PROT_WRITE, LibC.MAP_SHARED, fd, at);
       if (address == -1) {
         return;
@@ -199,8 +199,8 @@ public final class BackingFiles {
    * interrupts the call.
    */
   private static void reserveRange(int fd, InodeId inode, long from, long to) {
-    for (long at = from; at < to; at += Pages.CHUNK_BYTES) {
-      fallocate(fd, inode, LibC.FALLOC_FL_KEEP_SIZE, at, Math.min(Pages.CHUNK_BYTES, to - at));
+    for (long at = from; at < to; at += TmpfsPages.CHUNK_BYTES) {
+      fallocate(fd, inode, LibC.FALLOC_FL_KEEP_SIZE, at, Math.min(TmpfsPages.CHUNK_BYTES, to - at));
     }
   }
 
@@ -270,7 +270,7 @@ public final class BackingFiles {
    */
   public int readStart(InodeId inode, long address, int length) {
     long read = use(inode, 0, fd -> check("pread", inode, C.pread(fd, address, length, 0)));
-    Memory.fill(address + read, length - read, (byte) 0);
+    RawMemory.fill(address + read, length - read, (byte) 0);
     return length;
   }
 
@@ -318,7 +318,7 @@ public final class BackingFiles {
         0,
         fd -> {
           long end = check("lseek", inode, C.lseek(fd, 0, LibC.SEEK_END));
-          long length = Pages.endOfChunk(Math.max(0, end - 1));
+          long length = TmpfsPages.endOfChunk(Math.max(0, end - 1));
           check("ftruncate", inode, C.ftruncate(fd, length));
           scan(fd, inode, length, found);
           return length;
@@ -345,8 +345,8 @@ public final class BackingFiles {
       }
       at = start;
       if (start < length) {
-        at = Pages.up(check("lseek", inode, C.lseek(fd, start, LibC.SEEK_HOLE)));
-        found.add(Pages.down(start), at);
+        at = TmpfsPages.up(check("lseek", inode, C.lseek(fd, start, LibC.SEEK_HOLE)));
+        found.add(TmpfsPages.down(start), at);
       }
     }
   }
@@ -363,14 +363,14 @@ public final class BackingFiles {
   /** Removes the file if there is one. */
   public void delete(InodeId inode) {
 
-    long path = Memory.allocate(pathBytes());
+    long path = RawMemory.allocate(pathBytes());
     try {
       putPath(inode, path);
       if (C.unlink(path) != 0 && LibC.errno() != Errno.ENOENT.code() && !isUnusable()) {
         throw failure("unlink", inode);
       }
     } finally {
-      Memory.free(path);
+      RawMemory.free(path);
     }
   }
 

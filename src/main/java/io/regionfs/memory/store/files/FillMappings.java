@@ -80,11 +80,11 @@ public final class FillMappings {
   /** A shorter piece gets a mapping of its own, because the advice would give it a huge page. */
   private synchronized @Nullable Mapping use(int fd, long offset, int bytes) {
     Mapping mapping;
-    if (bytes == Pages.HUGE_BYTES && offset % bytes == 0) {
+    if (bytes == TmpfsPages.HUGE_BYTES && offset % bytes == 0) {
       mapping =
           chunks.computeIfAbsent(
-              offset & -Pages.CHUNK_BYTES,
-              start -> newMapping(fd, start, Pages.CHUNK_BYTES, makesHugePages));
+              offset & -TmpfsPages.CHUNK_BYTES,
+              start -> newMapping(fd, start, TmpfsPages.CHUNK_BYTES, makesHugePages));
     } else {
       mapping = newMapping(fd, offset, bytes, false);
     }

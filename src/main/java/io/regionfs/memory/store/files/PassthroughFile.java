@@ -7,7 +7,7 @@ import io.regionfs.base.model.ExtentSet;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.Syscalls;
 import io.regionfs.memory.Regions;
 import org.slf4j.Logger;
@@ -83,7 +83,7 @@ public final class PassthroughFile implements AutoCloseable {
     this.fd = fd;
     this.scratch = scratch;
     this.vector = scratch + STATX_BYTES + Long.BYTES;
-    Memory.putLong(scratch + STATX_BYTES, 0);
+    RawMemory.putLong(scratch + STATX_BYTES, 0);
   }
 
   /** Opens the file, which must exist. */
@@ -99,13 +99,13 @@ public final class PassthroughFile implements AutoCloseable {
   private static PassthroughFile open(InodeId inode, BackingFiles files, int create) {
     // With O_NOATIME, reads by this process do not change the access time.
     int flags = LibC.O_RDWR | LibC.O_NOATIME | LibC.O_CLOEXEC | create;
-    long scratch = Memory.allocate(Math.max(SCRATCH_BYTES, files.pathBytes()));
+    long scratch = RawMemory.allocate(Math.max(SCRATCH_BYTES, files.pathBytes()));
     files.putPath(inode, scratch);
     try {
       int fd = files.open(inode, create != 0, () -> C.open(scratch, flags, 0600));
       return new PassthroughFile(inode, fd, scratch);
     } catch (FsException e) {
-      Memory.free(scratch);
+      RawMemory.free(scratch);
       throw e;
     }
   }
@@ -137,10 +137,10 @@ public final class PassthroughFile implements AutoCloseable {
 
   /** Sets the access time to 0, so that the kernel notes the next read, even with relatime. */
   public synchronized void forgetReads() {
-    Memory.putLong(scratch, 0);
-    Memory.putLong(scratch + 8, 0);
-    Memory.putLong(scratch + 16, 0);
-    Memory.putLong(scratch + 24, LibC.UTIME_OMIT);
+    RawMemory.putLong(scratch, 0);
+    RawMemory.putLong(scratch + 8, 0);
+    RawMemory.putLong(scratch + 16, 0);
+    RawMemory.putLong(scratch + 24, LibC.UTIME_OMIT);
     check("futimens", C.futimens(fd, scratch));
   }
 
@@ -152,8 +152,8 @@ public final class PassthroughFile implements AutoCloseable {
     long empty = scratch + STATX_BYTES;
     check("statx", C.statx(fd, empty, LibC.AT_EMPTY_PATH, STATX_BASIC, scratch));
     return new State(
-        Memory.getLong(scratch + SIZE),
-        Memory.getLong(scratch + BLOCKS) * SECTOR_BYTES,
+        RawMemory.getLong(scratch + SIZE),
+        RawMemory.getLong(scratch + BLOCKS) * SECTOR_BYTES,
         nanosAt(ATIME),
         nanosAt(MTIME));
   }
@@ -163,13 +163,13 @@ public final class PassthroughFile implements AutoCloseable {
    */
   public synchronized boolean isTmpfsFull() {
     check("fstatfs", C.fstatfs(fd, scratch));
-    long all = Memory.getLong(scratch + ALL_BLOCKS);
-    return all > 0 && !Regions.hasRoom(all, all - Memory.getLong(scratch + FREE_BLOCKS));
+    long all = RawMemory.getLong(scratch + ALL_BLOCKS);
+    return all > 0 && !Regions.hasRoom(all, all - RawMemory.getLong(scratch + FREE_BLOCKS));
   }
 
   private long nanosAt(int field) {
-    long seconds = Memory.getLong(scratch + field);
-    return seconds * NANOS_PER_SECOND + Memory.getInt(scratch + field + Long.BYTES);
+    long seconds = RawMemory.getLong(scratch + field);
+    return seconds * NANOS_PER_SECOND + RawMemory.getInt(scratch + field + Long.BYTES);
   }
 
   /** Copies bytes of the file to memory, and returns the number of bytes copied. */
@@ -213,8 +213,8 @@ public final class PassthroughFile implements AutoCloseable {
     long end = state().size();
     reserve(end, end + length);
     synchronized (position) {
-      Memory.putLong(vector, source);
-      Memory.putLong(vector + Long.BYTES, length);
+      RawMemory.putLong(vector, source);
+      RawMemory.putLong(vector + Long.BYTES, length);
       long count;
       do {
         count = C.syscall(Syscalls.PWRITEV2, fd, vector, 1, AT_POSITION, 0, RWF_APPEND);
@@ -243,9 +243,9 @@ public final class PassthroughFile implements AutoCloseable {
 
   /** Gives memory to a range of any length, which may be beyond the end of the file. */
   public void reserve(long from, long to) {
-    for (long at = from; at < to; at += Pages.CHUNK_BYTES) {
+    for (long at = from; at < to; at += TmpfsPages.CHUNK_BYTES) {
       BackingFiles.fallocate(
-          fd, inode, LibC.FALLOC_FL_KEEP_SIZE, at, Math.min(Pages.CHUNK_BYTES, to - at));
+          fd, inode, LibC.FALLOC_FL_KEEP_SIZE, at, Math.min(TmpfsPages.CHUNK_BYTES, to - at));
     }
   }
 
@@ -273,7 +273,7 @@ public final class PassthroughFile implements AutoCloseable {
       if (end < 0) {
         return; // the file became shorter
       }
-      extents.add(Pages.down(at), Pages.up(Math.min(end, to)));
+      extents.add(TmpfsPages.down(at), TmpfsPages.up(Math.min(end, to)));
       at = seek(end, false);
     }
   }
@@ -288,6 +288,6 @@ public final class PassthroughFile implements AutoCloseable {
   @Override
   public synchronized void close() {
     C.close(fd);
-    Memory.free(scratch);
+    RawMemory.free(scratch);
   }
 }

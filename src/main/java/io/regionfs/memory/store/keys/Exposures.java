@@ -5,7 +5,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.memory.store.files.Budget;
-import io.regionfs.memory.store.files.Pages;
+import io.regionfs.memory.store.files.TmpfsPages;
 import io.regionfs.memory.store.keys.Exposure.Shape;
 import io.regionfs.memory.store.keys.KeyLedger.Term;
 import io.regionfs.net.verbs.Access;
@@ -48,8 +48,8 @@ public final class Exposures implements AutoCloseable {
     this.ledger = new KeyLedger(environment, rounds, pinBudgetBytes, limit);
     this.maxBytes =
         Math.min(
-            Math.min(MappedChunk.BYTES, Pages.down(fabric.limits().registrationBytes())),
-            Pages.down(pinBudgetBytes / 2));
+            Math.min(MappedChunk.BYTES, TmpfsPages.down(fabric.limits().registrationBytes())),
+            TmpfsPages.down(pinBudgetBytes / 2));
   }
 
   /**

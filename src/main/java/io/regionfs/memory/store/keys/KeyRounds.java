@@ -5,7 +5,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.posix.KernelPage;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.memory.homes.KnownRound;
 import io.regionfs.memory.store.slots.SlotTable;
@@ -67,7 +67,7 @@ public final class KeyRounds implements AutoCloseable {
   @GuardedBy("this")
   private void publish() {
     if (page != 0) {
-      Memory.putLongVolatile(page, current);
+      RawMemory.putLongVolatile(page, current);
     }
   }
 

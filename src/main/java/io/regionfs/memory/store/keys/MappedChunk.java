@@ -1,8 +1,8 @@
 package io.regionfs.memory.store.keys;
 
 import io.regionfs.base.posix.LibC;
-import io.regionfs.memory.store.files.Pages;
 import io.regionfs.memory.store.files.PassthroughFile;
+import io.regionfs.memory.store.files.TmpfsPages;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ConcurrentMap;
@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class MappedChunk {
   /** Also the longest exposure. */
-  public static final long BYTES = Pages.CHUNK_BYTES;
+  public static final long BYTES = TmpfsPages.CHUNK_BYTES;
 
   private static final int RETIRED = -1;
 

@@ -1,9 +1,9 @@
 package io.regionfs.memory.store.slots;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.base.posix.Memory;
-import io.regionfs.memory.Cards;
-import io.regionfs.memory.Changes.Range;
+import io.regionfs.base.posix.RawMemory;
+import io.regionfs.memory.CardTableLayout;
+import io.regionfs.memory.WrittenRanges.Range;
 import io.regionfs.net.verbs.Access;
 import io.regionfs.net.verbs.Fabric;
 import io.regionfs.net.verbs.RegisteredMemory;
@@ -17,9 +17,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The tables of {@link Cards} of a home. Regions get them in turn, and share them once all are in
- * use. A mark for another region only costs a comparison, so no table is ever taken from a writer.
- * Thread-safe.
+ * The tables of {@link CardTableLayout} of a home. Regions get them in turn, and share them once
+ * all are in use. A mark for another region only costs a comparison, so no table is ever taken from
+ * a writer. Thread-safe.
  */
 public final class CardTables implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(CardTables.class);
@@ -41,10 +41,11 @@ public final class CardTables implements AutoCloseable {
   @SuppressWarnings("MustBeClosedChecker") // closed with this object
   synchronized @Nullable Table next() {
     if (tables.size() < MOST_TABLES) {
-      ByteBuffer cards = ByteBuffer.allocateDirect(Cards.BYTES);
+      ByteBuffer cards = ByteBuffer.allocateDirect(CardTableLayout.BYTES);
       try {
         RegisteredMemory memory =
-            fabric.registerResident(Memory.addressOf(cards), Cards.BYTES, Access.REMOTE_WRITE);
+            fabric.registerResident(
+                RawMemory.addressOf(cards), CardTableLayout.BYTES, Access.REMOTE_WRITE);
         tables.add(new Table(cards, memory));
         return tables.getLast();
       } catch (IOException e) {
@@ -72,8 +73,8 @@ public final class CardTables implements AutoCloseable {
       this.memory = memory;
     }
 
-    Cards place() {
-      return new Cards(memory.remoteAddress(), memory.remoteKey());
+    CardTableLayout place() {
+      return new CardTableLayout(memory.remoteAddress(), memory.remoteKey());
     }
 
     /** A position for {@link #passOn}, after all marks so far. */
@@ -97,12 +98,12 @@ public final class CardTables implements AutoCloseable {
     /** Clears only the cards that it has seen, because writers set others meanwhile. */
     @GuardedBy("this")
     private void collect() {
-      long address = Memory.addressOf(cards);
-      for (int first = 0; first < Cards.BYTES; first += Long.BYTES) {
-        long word = Memory.getLong(address + first);
+      long address = RawMemory.addressOf(cards);
+      for (int first = 0; first < CardTableLayout.BYTES; first += Long.BYTES) {
+        long word = RawMemory.getLong(address + first);
         for (int card = first; word != 0; card++, word >>>= Byte.SIZE) {
           if ((word & 0xff) != 0) {
-            Memory.putByte(address + card, (byte) 0);
+            RawMemory.putByte(address + card, (byte) 0);
             collect(card);
           }
         }
@@ -112,10 +113,10 @@ public final class CardTables implements AutoCloseable {
 
     @GuardedBy("this")
     private void collect(int card) {
-      if (card == Cards.ANY) {
+      if (card == CardTableLayout.ANY) {
         marked.addUnknown();
       } else {
-        marked.add(Cards.startOf(card), Cards.startOf(card + 1));
+        marked.add(CardTableLayout.startOf(card), CardTableLayout.startOf(card + 1));
       }
     }
   }

@@ -2,8 +2,8 @@ package io.regionfs.memory.store.slots;
 
 import io.regionfs.base.model.Block;
 import io.regionfs.base.model.ExtentSet;
-import io.regionfs.memory.Changes.Range;
 import io.regionfs.memory.Region;
+import io.regionfs.memory.WrittenRanges.Range;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;

@@ -1,8 +1,8 @@
 package io.regionfs.memory.store.slots;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.memory.Cards;
-import io.regionfs.memory.Changes;
+import io.regionfs.memory.CardTableLayout;
+import io.regionfs.memory.WrittenRanges;
 import java.lang.invoke.VarHandle;
 import java.util.List;
 import java.util.function.BooleanSupplier;
@@ -82,7 +82,7 @@ public final class ChangeTracker {
   }
 
   /** The cards that one-sided writers are to mark; null if there is no memory for them. */
-  public synchronized @Nullable Cards cards(CardTables tables) {
+  public synchronized @Nullable CardTableLayout cards(CardTables tables) {
     if (cards == null) {
       cards = tables.next();
       cardsPosition = cards == null ? 0 : cards.position();
@@ -95,7 +95,7 @@ public final class ChangeTracker {
    * @param first the version of the region before any change
    * @param version an earlier one, or any other number
    */
-  synchronized Changes since(long first, long version) {
+  synchronized WrittenRanges since(long first, long version) {
     ChangeLog known = log;
     if (known == null) {
       known = new ChangeLog();
@@ -107,8 +107,8 @@ public final class ChangeTracker {
     removeEndedWriters();
     if (hasRefusedCards) {
       known.addUnknown();
-      return Changes.UNKNOWN;
+      return WrittenRanges.UNKNOWN;
     }
-    return new Changes(List.of(first + known.takeCount()), known.since(version - first));
+    return new WrittenRanges(List.of(first + known.takeCount()), known.since(version - first));
   }
 }

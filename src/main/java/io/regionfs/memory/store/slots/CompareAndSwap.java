@@ -1,6 +1,6 @@
 package io.regionfs.memory.store.slots;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 
 /** A way to change a word of this host's memory that other hosts read, and perhaps change too. */
 @FunctionalInterface
@@ -10,7 +10,7 @@ public interface CompareAndSwap {
    * are global.
    */
   CompareAndSwap BY_PROCESSOR =
-      (word, expected, value) -> Memory.compareAndSwapLong(word.address(), expected, value);
+      (word, expected, value) -> RawMemory.compareAndSwapLong(word.address(), expected, value);
 
   /**
    * Where a word is.

@@ -3,7 +3,7 @@ package io.regionfs.memory.store.slots;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.Backoff;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.memory.MappedBuffer;
@@ -112,7 +112,7 @@ public final class LoopbackAtomics implements CompareAndSwap, AutoCloseable {
           interrupted = true;
         }
         failures++;
-      } while (Memory.getLongVolatile(word.address()) == expected);
+      } while (RawMemory.getLongVolatile(word.address()) == expected);
     } finally {
       if (interrupted) {
         Thread.currentThread().interrupt();
@@ -145,7 +145,7 @@ public final class LoopbackAtomics implements CompareAndSwap, AutoCloseable {
       place.batch.compareAndSwap(
           place.address, place.key, word.remoteAddress(), word.remoteKey(), expected, value);
       connection.execute(place.batch, ATTEMPT);
-      return Memory.getLong(place.address);
+      return RawMemory.getLong(place.address);
     } finally {
       giveBack(place);
     }

@@ -5,9 +5,9 @@ import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.HeapLimit;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.RegionStat;
-import io.regionfs.base.posix.Memory;
-import io.regionfs.memory.Changes;
-import io.regionfs.memory.Slot;
+import io.regionfs.base.posix.RawMemory;
+import io.regionfs.memory.SlotLayout;
+import io.regionfs.memory.WrittenRanges;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
@@ -44,7 +44,8 @@ public final class RegionSlot {
     this.remoteKey = remoteKey;
     this.sizeWord =
         new SizeWord(
-            new CompareAndSwap.Word(address + Slot.SIZE, remoteAddress + Slot.SIZE, remoteKey));
+            new CompareAndSwap.Word(
+                address + SlotLayout.SIZE, remoteAddress + SlotLayout.SIZE, remoteKey));
   }
 
   int index() {
@@ -75,13 +76,13 @@ public final class RegionSlot {
       sizeWord.beginEpoch(0, false); // a former process could not vacate it
     }
     setAllocatedBytes(0);
-    Memory.putLongVolatile(address + Slot.STATE, Slot.stateWord(state, 0));
+    RawMemory.putLongVolatile(address + SlotLayout.STATE, SlotLayout.stateWord(state, 0));
     setCopyNumber(copyNumber);
     setWantsCopies(false);
-    long nanos = Slot.nanos(now);
-    Memory.putLongVolatile(address + Slot.MTIME, nanos);
-    Memory.putLongVolatile(address + Slot.CTIME, nanos);
-    Memory.putLongVolatile(address + Slot.INODE, inode.value());
+    long nanos = SlotLayout.nanos(now);
+    RawMemory.putLongVolatile(address + SlotLayout.MTIME, nanos);
+    RawMemory.putLongVolatile(address + SlotLayout.CTIME, nanos);
+    RawMemory.putLongVolatile(address + SlotLayout.INODE, inode.value());
   }
 
   /**
@@ -89,7 +90,7 @@ public final class RegionSlot {
    * next one finishes that, and takes neither a missing nor a remaining file for a loss of memory.
    */
   public void retire() {
-    Memory.putLongVolatile(address + Slot.INODE, -inode().value());
+    RawMemory.putLongVolatile(address + SlotLayout.INODE, -inode().value());
   }
 
   /** The region that was {@linkplain #retire retired} here, or null. */
@@ -107,24 +108,24 @@ public final class RegionSlot {
    *     used again
    */
   void vacate() {
-    Memory.putLongVolatile(address + Slot.INODE, 0);
+    RawMemory.putLongVolatile(address + SlotLayout.INODE, 0);
     sizeWord.beginEpoch(0, false);
-    for (int word = Slot.MTIME; word < Slot.BYTES; word += Long.BYTES) {
-      Memory.putLongVolatile(address + word, 0);
+    for (int word = SlotLayout.MTIME; word < SlotLayout.BYTES; word += Long.BYTES) {
+      RawMemory.putLongVolatile(address + word, 0);
     }
   }
 
   /** 0 when free. */
   public InodeId inode() {
-    return new InodeId(Memory.getLongVolatile(address + Slot.INODE));
+    return new InodeId(RawMemory.getLongVolatile(address + SlotLayout.INODE));
   }
 
   public long size() {
-    return Slot.sizeOf(sizeWord.get());
+    return SlotLayout.sizeOf(sizeWord.get());
   }
 
   public int epoch() {
-    return Slot.epochOf(sizeWord.get());
+    return SlotLayout.epochOf(sizeWord.get());
   }
 
   /**
@@ -132,7 +133,7 @@ public final class RegionSlot {
    * may be less.
    */
   public boolean isDirect() {
-    return Slot.isDirect(sizeWord.get());
+    return SlotLayout.isDirect(sizeWord.get());
   }
 
   public SizeWord sizeWord() {
@@ -150,11 +151,11 @@ public final class RegionSlot {
   }
 
   public long allocatedBytes() {
-    return Memory.getLongVolatile(address + Slot.ALLOCATED);
+    return RawMemory.getLongVolatile(address + SlotLayout.ALLOCATED);
   }
 
   public void setAllocatedBytes(long bytes) {
-    Memory.putLongVolatile(address + Slot.ALLOCATED, bytes);
+    RawMemory.putLongVolatile(address + SlotLayout.ALLOCATED, bytes);
   }
 
   /**
@@ -162,7 +163,7 @@ public final class RegionSlot {
    * both become a little later than that change, so they never run backwards.
    */
   public synchronized void modified(Instant now) {
-    Memory.putLongVolatile(address + Slot.MTIME, changed(Slot.nanos(now)));
+    RawMemory.putLongVolatile(address + SlotLayout.MTIME, changed(SlotLayout.nanos(now)));
   }
 
   public ChangeTracker tracker() {
@@ -170,8 +171,8 @@ public final class RegionSlot {
   }
 
   /** As {@link ChangeTracker#since}. From now on one-sided writers have to mark cards. */
-  public Changes follow(long first, long version) {
-    if (copyNumber() == 0 && Memory.compareAndSwapLong(address + Slot.COPY, 0, FOLLOWED)) {
+  public WrittenRanges follow(long first, long version) {
+    if (copyNumber() == 0 && RawMemory.compareAndSwapLong(address + SlotLayout.COPY, 0, FOLLOWED)) {
       tracker.addUnknown(); // it may have been a backup since it was last followed
     }
     return tracker.since(first, version);
@@ -179,43 +180,43 @@ public final class RegionSlot {
 
   /** Sets the modification time to any value, and the change time to now. */
   public synchronized void setModified(Instant mtime, Instant now) {
-    changed(Slot.nanos(now));
-    Memory.putLongVolatile(address + Slot.MTIME, Slot.nanos(mtime));
+    changed(SlotLayout.nanos(now));
+    RawMemory.putLongVolatile(address + SlotLayout.MTIME, SlotLayout.nanos(mtime));
   }
 
   /** Makes the times of later changes later than {@code time}. */
   public synchronized void noEarlierThan(Instant time) {
-    long floor = Slot.nanos(time);
-    long old = Memory.getLongVolatile(address + Slot.CTIME);
-    while (old < floor && !Memory.compareAndSwapLong(address + Slot.CTIME, old, floor)) {
-      old = Memory.getLongVolatile(address + Slot.CTIME);
+    long floor = SlotLayout.nanos(time);
+    long old = RawMemory.getLongVolatile(address + SlotLayout.CTIME);
+    while (old < floor && !RawMemory.compareAndSwapLong(address + SlotLayout.CTIME, old, floor)) {
+      old = RawMemory.getLongVolatile(address + SlotLayout.CTIME);
     }
   }
 
   private long changed(long now) {
     while (true) {
-      long old = Memory.getLongVolatile(address + Slot.CTIME);
-      long time = Slot.after(old, now);
-      if (Memory.compareAndSwapLong(address + Slot.CTIME, old, time)) {
+      long old = RawMemory.getLongVolatile(address + SlotLayout.CTIME);
+      long time = SlotLayout.after(old, now);
+      if (RawMemory.compareAndSwapLong(address + SlotLayout.CTIME, old, time)) {
         return time;
       }
     }
   }
 
-  /** One of {@link Slot#ALONE}, {@link Slot#MOVING}, … */
+  /** One of {@link SlotLayout#ALONE}, {@link SlotLayout#MOVING}, … */
   public long state() {
-    return Slot.stateOf(Memory.getLongVolatile(address + Slot.STATE));
+    return SlotLayout.stateOf(RawMemory.getLongVolatile(address + SlotLayout.STATE));
   }
 
   public synchronized void setState(long state) {
     // Nodes without layouts compare the whole word with IS_COPY. A promotion sets the version anew.
-    long least = state == Slot.IS_COPY ? 0 : leastLayout();
-    Memory.putLongVolatile(address + Slot.STATE, Slot.stateWord(state, least));
+    long least = state == SlotLayout.IS_COPY ? 0 : leastLayout();
+    RawMemory.putLongVolatile(address + SlotLayout.STATE, SlotLayout.stateWord(state, least));
   }
 
   /** See {@link io.regionfs.memory.store.LayoutFence}. */
   public long leastLayout() {
-    return Slot.leastLayoutOf(Memory.getLongVolatile(address + Slot.STATE));
+    return SlotLayout.leastLayoutOf(RawMemory.getLongVolatile(address + SlotLayout.STATE));
   }
 
   /** Returns false if the least version was at least this one before. */
@@ -223,49 +224,49 @@ public final class RegionSlot {
     if (version <= leastLayout()) {
       return false;
     }
-    Memory.putLongVolatile(address + Slot.STATE, Slot.stateWord(state(), version));
+    RawMemory.putLongVolatile(address + SlotLayout.STATE, SlotLayout.stateWord(state(), version));
     return true;
   }
 
   public boolean isMoving() {
-    return state() == Slot.MOVING;
+    return state() == SlotLayout.MOVING;
   }
 
   /** The number that a region's home has chosen for this copy of it. */
   public long copyNumber() {
-    return Memory.getLongVolatile(address + Slot.COPY);
+    return RawMemory.getLongVolatile(address + SlotLayout.COPY);
   }
 
   public void setCopyNumber(long number) {
-    Memory.putLongVolatile(address + Slot.COPY, number);
+    RawMemory.putLongVolatile(address + SlotLayout.COPY, number);
   }
 
   /** Whether the region should have copies, even if it has none now. */
   public boolean wantsCopies() {
-    return Memory.getLongVolatile(address + Slot.WANTS_COPIES) != 0;
+    return RawMemory.getLongVolatile(address + SlotLayout.WANTS_COPIES) != 0;
   }
 
   /** Also forgets the {@link #writtenRange}. */
   public void setWantsCopies(boolean wants) {
-    Memory.putLongVolatile(address + Slot.WANTS_COPIES, wants ? 1 : 0);
+    RawMemory.putLongVolatile(address + SlotLayout.WANTS_COPIES, wants ? 1 : 0);
   }
 
-  /** The word of {@link Slot#writtenFrom} and {@link Slot#writtenTo}. */
+  /** The word of {@link SlotLayout#writtenFrom} and {@link SlotLayout#writtenTo}. */
   public long writtenRange() {
-    return Memory.getLongVolatile(address + Slot.WANTS_COPIES);
+    return RawMemory.getLongVolatile(address + SlotLayout.WANTS_COPIES);
   }
 
   /** Takes over the times that the region had at its former home. */
   public synchronized void setTimes(RegionStat stat) {
-    Memory.putLongVolatile(address + Slot.MTIME, Slot.nanos(stat.mtime()));
-    Memory.putLongVolatile(address + Slot.CTIME, Slot.nanos(stat.ctime()));
+    RawMemory.putLongVolatile(address + SlotLayout.MTIME, SlotLayout.nanos(stat.mtime()));
+    RawMemory.putLongVolatile(address + SlotLayout.CTIME, SlotLayout.nanos(stat.ctime()));
   }
 
   public RegionStat stat() {
-    return new RegionStat(size(), allocatedBytes(), time(Slot.MTIME), time(Slot.CTIME));
+    return new RegionStat(size(), allocatedBytes(), time(SlotLayout.MTIME), time(SlotLayout.CTIME));
   }
 
   private Instant time(int word) {
-    return Slot.instant(Memory.getLongVolatile(address + word));
+    return SlotLayout.instant(RawMemory.getLongVolatile(address + word));
   }
 }

@@ -1,7 +1,7 @@
 package io.regionfs.memory.store.slots;
 
-import io.regionfs.base.posix.Memory;
-import io.regionfs.memory.Slot;
+import io.regionfs.base.posix.RawMemory;
+import io.regionfs.memory.SlotLayout;
 
 /**
  * The size word of a slot. This process changes it by its processor, until {@link #changeBy} makes
@@ -30,30 +30,31 @@ public final class SizeWord {
   }
 
   public long get() {
-    return Memory.getLongVolatile(place.address());
+    return RawMemory.getLongVolatile(place.address());
   }
 
   /** Makes the size at least {@code size}. */
   void growTo(long size) {
-    for (long word = get(); Slot.sizeOf(word) < size; word = get()) {
-      way.swap(place, word, Slot.word(Slot.epochOf(word), Slot.isDirect(word), size));
+    for (long word = get(); SlotLayout.sizeOf(word) < size; word = get()) {
+      way.swap(
+          place, word, SlotLayout.word(SlotLayout.epochOf(word), SlotLayout.isDirect(word), size));
     }
   }
 
   /** Makes the size at most {@code size} and begins a new epoch. Returns the new size. */
   long shrinkTo(long size) {
-    return beginEpoch(size, Slot.isDirect(get()));
+    return beginEpoch(size, SlotLayout.isDirect(get()));
   }
 
   /** The same, and sets whether the region is direct. */
   public long beginEpoch(long size, boolean direct) {
-    int last = Slot.epochOf(get());
+    int last = SlotLayout.epochOf(get());
     long word = get();
-    while (Slot.epochOf(word) == last) {
-      long newSize = Math.min(size, Slot.sizeOf(word));
-      way.swap(place, word, Slot.word(last + 1, direct, newSize));
+    while (SlotLayout.epochOf(word) == last) {
+      long newSize = Math.min(size, SlotLayout.sizeOf(word));
+      way.swap(place, word, SlotLayout.word(last + 1, direct, newSize));
       word = get();
     }
-    return Slot.sizeOf(word);
+    return SlotLayout.sizeOf(word);
   }
 }

@@ -6,7 +6,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.memory.Slot;
+import io.regionfs.memory.SlotLayout;
 import io.regionfs.net.verbs.Access;
 import io.regionfs.net.verbs.Fabric;
 import io.regionfs.net.verbs.RegisteredMemory;
@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class SlotTable implements AutoCloseable {
   private static final int CHUNK_SLOTS = 64 << 10;
-  private static final long CHUNK_BYTES = (long) CHUNK_SLOTS * Slot.BYTES;
+  private static final long CHUNK_BYTES = (long) CHUNK_SLOTS * SlotLayout.BYTES;
   private static final LibC C = LibC.INSTANCE;
   private static final Logger LOG = LoggerFactory.getLogger(SlotTable.class);
 
@@ -147,12 +147,12 @@ public final class SlotTable implements AutoCloseable {
    *     registered
    */
   public RegionSlot occupy(InodeId inode, Instant now) {
-    return occupyAs(inode, Slot.ALONE, 0, now);
+    return occupyAs(inode, SlotLayout.ALONE, 0, now);
   }
 
   /** As {@link #occupy}, for a backup or a cached copy. */
   public RegionSlot occupyForCopy(InodeId inode, long copyNumber, Instant now) {
-    return occupyAs(inode, Slot.IS_COPY, copyNumber, now);
+    return occupyAs(inode, SlotLayout.IS_COPY, copyNumber, now);
   }
 
   private synchronized RegionSlot occupyAs(
@@ -192,7 +192,7 @@ public final class SlotTable implements AutoCloseable {
       memory = register(chunks.get(index).address(), access);
       readable.put(new ReadableChunk(index, access), memory);
     }
-    long offset = (long) (slot.index() % CHUNK_SLOTS) * Slot.BYTES;
+    long offset = (long) (slot.index() % CHUNK_SLOTS) * SlotLayout.BYTES;
     return new Place(memory.remoteAddress() + offset, memory.remoteKey());
   }
 
@@ -224,7 +224,7 @@ public final class SlotTable implements AutoCloseable {
   @GuardedBy("this")
   private RegionSlot slot(int index) {
     RegisteredMemory chunk = chunks.get(index / CHUNK_SLOTS);
-    long offset = (long) (index % CHUNK_SLOTS) * Slot.BYTES;
+    long offset = (long) (index % CHUNK_SLOTS) * SlotLayout.BYTES;
     return new RegionSlot(
         index, chunk.address() + offset, chunk.remoteAddress() + offset, chunk.remoteKey());
   }

@@ -1,9 +1,9 @@
 package io.regionfs.metadata.server.delegations;
 
-import io.regionfs.metadata.Revision;
+import io.regionfs.metadata.CommandRevision;
 import io.regionfs.metadata.server.term.Alarm;
 import io.regionfs.metadata.server.term.Proposals;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.metadata.state.Namespace;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.HostAllowanceList;
@@ -25,18 +25,19 @@ public final class AbsentHolders {
   private static final Logger LOG = LoggerFactory.getLogger(AbsentHolders.class);
 
   private final Proposals proposals;
-  private final Term term;
+  private final TermEventLoop term;
   private final Duration releaseAfter;
   private final Duration pause;
   private final Alarm nextSweep;
 
-  /** When the directories of each absent holder are released, by {@link Term#now}. */
+  /** When the directories of each absent holder are released, by {@link TermEventLoop#now}. */
   private final Map<Integer, Long> due = new HashMap<>();
 
   /**
    * @param pause before a command that has failed is repeated
    */
-  public AbsentHolders(Proposals proposals, Term term, Duration releaseAfter, Duration pause) {
+  public AbsentHolders(
+      Proposals proposals, TermEventLoop term, Duration releaseAfter, Duration pause) {
     this.proposals = proposals;
     this.term = term;
     this.releaseAfter = releaseAfter;
@@ -90,7 +91,7 @@ public final class AbsentHolders {
   private void propose(Delegated.Builder inPlaceOfNode, int node) {
     inPlaceOfNode.setNode(node).setIfAbsent(true);
     proposals.proposeUnanswered(
-        Operation.newBuilder().setDelegated(inPlaceOfNode).build(), Revision.LATEST);
+        Operation.newBuilder().setDelegated(inPlaceOfNode).build(), CommandRevision.LATEST);
   }
 
   /** Adds to the counts of files how long the directories of absent nodes still wait. */

@@ -1,6 +1,6 @@
 package io.regionfs.metadata.server.delegations;
 
-import io.regionfs.metadata.Description;
+import io.regionfs.metadata.CommandDescription;
 import io.regionfs.metadata.state.AcquisitionChoice;
 import io.regionfs.metadata.state.Namespace;
 import io.regionfs.metadata.state.commands.Footprint;
@@ -93,16 +93,16 @@ public final class AcquisitionPolicy {
       writers.note(
           request.getOperation().getAcquireInodes().getDirectory(), node, clock.getAsLong());
     }
-    for (long directory : Description.of(request.getOperation()).directories()) {
+    for (long directory : CommandDescription.of(request.getOperation()).directories()) {
       writers.note(directory, node, clock.getAsLong());
     }
   }
 
   /** The command without a wish for a delegation that would not last. */
-  public Description judged(Description command) {
+  public CommandDescription judged(CommandDescription command) {
     Create create = command.operation().getCreate();
     return create.hasHolder() && sharedInARow(create.getParent()) == SHARED_SIBLINGS
-        ? Description.of(
+        ? CommandDescription.of(
             command.operation().toBuilder().setCreate(create.toBuilder().clearHolder()).build())
         : command;
   }

@@ -3,7 +3,7 @@ package io.regionfs.metadata.server.delegations;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.metadata.server.term.NodeCalls;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.metadata.state.QuotaEntrants;
 import io.regionfs.metadata.state.QuotaHolders;
 import io.regionfs.proto.HomeCall;
@@ -32,13 +32,13 @@ public final class AllowanceRecalls {
   private static final Duration ATTEMPT = Duration.ofSeconds(1);
   private static final Duration PAUSE = Duration.ofMillis(100);
 
-  private final Term term;
+  private final TermEventLoop term;
   private final @Nullable NodeCalls nodes;
 
   /**
    * @param nodes null: nodes cannot be called
    */
-  public AllowanceRecalls(Term term, @Nullable NodeCalls nodes) {
+  public AllowanceRecalls(TermEventLoop term, @Nullable NodeCalls nodes) {
     this.term = term;
     this.nodes = nodes;
   }

@@ -1,7 +1,7 @@
 package io.regionfs.metadata.server.delegations;
 
 import io.regionfs.base.model.Errno;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.metadata.state.commands.FixedReplies;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
@@ -47,7 +47,7 @@ public final class DelegationRecalls {
     void send(int holder, List<Long> inodes, boolean forOthers);
   }
 
-  private final Term term;
+  private final TermEventLoop term;
   private final Recall recall;
   private final Consumer<List<Long>> shared;
 
@@ -81,7 +81,7 @@ public final class DelegationRecalls {
   /**
    * @param shared is told of inodes that were returned because another node needed them
    */
-  public DelegationRecalls(Term term, Recall recall, Consumer<List<Long>> shared) {
+  public DelegationRecalls(TermEventLoop term, Recall recall, Consumer<List<Long>> shared) {
     this.term = term;
     this.recall = recall;
     this.shared = shared;
@@ -119,7 +119,7 @@ public final class DelegationRecalls {
    */
   public CompletableFuture<Void> recallTrees(List<Long> inodes) {
     if (inodes.isEmpty()) {
-      return Term.NOW;
+      return TermEventLoop.NOW;
     }
     return recall(inodes).thenCompose(over -> recallTrees(term.names().held().below(inodes)));
   }

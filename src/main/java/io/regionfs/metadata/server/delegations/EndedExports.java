@@ -2,7 +2,7 @@ package io.regionfs.metadata.server.delegations;
 
 import io.regionfs.metadata.server.term.Alarm;
 import io.regionfs.metadata.server.term.Proposals;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.metadata.state.commands.FixedReplies;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
@@ -17,13 +17,13 @@ import java.util.concurrent.CompletableFuture;
 public final class EndedExports {
   private static final Duration PAUSE = Duration.ofMillis(250);
 
-  private final Term term;
+  private final TermEventLoop term;
   private final Proposals proposals;
   private final DelegationRecalls delegations;
   private final Alarm nextSweep;
   private boolean sweeping;
 
-  public EndedExports(Term term, Proposals proposals, DelegationRecalls delegations) {
+  public EndedExports(TermEventLoop term, Proposals proposals, DelegationRecalls delegations) {
     this.term = term;
     this.proposals = proposals;
     this.delegations = delegations;

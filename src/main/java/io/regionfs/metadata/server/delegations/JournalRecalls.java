@@ -2,7 +2,7 @@ package io.regionfs.metadata.server.delegations;
 
 import io.regionfs.metadata.server.term.NodeCalls;
 import io.regionfs.metadata.server.term.Proposals;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.proto.Recall;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 public final class JournalRecalls {
   private static final Duration ATTEMPT = Duration.ofSeconds(1);
 
-  private final Term term;
+  private final TermEventLoop term;
   private final Proposals proposals;
   private final @Nullable NodeCalls nodes;
 
@@ -45,7 +45,7 @@ public final class JournalRecalls {
   /**
    * @param nodes null: nodes cannot be called
    */
-  public JournalRecalls(Term term, Proposals proposals, @Nullable NodeCalls nodes) {
+  public JournalRecalls(TermEventLoop term, Proposals proposals, @Nullable NodeCalls nodes) {
     this.term = term;
     this.proposals = proposals;
     this.nodes = nodes;
@@ -94,7 +94,8 @@ public final class JournalRecalls {
     next.put(holder, new Call());
     Recall.Builder message = Recall.newBuilder().setTerm(term.number()).addAllLooked(call.looked);
     var _ =
-        Term.attempt(() -> calls.call(holder, Request.newBuilder().setRecall(message), ATTEMPT))
+        TermEventLoop.attempt(
+                () -> calls.call(holder, Request.newBuilder().setRecall(message), ATTEMPT))
             // The holder may have sent its journal to a later leader.
             .thenCompose(answer ->
                 proposals

@@ -1,7 +1,7 @@
 package io.regionfs.metadata.server.eviction;
 
 import io.regionfs.metadata.server.members.Leases;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.metadata.state.EndangeredFiles;
 import io.regionfs.metadata.state.EvictionIndex;
 import io.regionfs.metadata.state.Namespace;
@@ -23,14 +23,14 @@ final class AssumedOpens {
 
   private static final Duration PAUSE = Duration.ofMillis(100);
 
-  private final Term term;
+  private final TermEventLoop term;
   private final Leases leases;
   private final EvictionIndex index;
 
-  /** When such files were last seen, by {@link Term#now}. */
+  /** When such files were last seen, by {@link TermEventLoop#now}. */
   private long seenAt;
 
-  AssumedOpens(Term term, Leases leases, EvictionIndex index) {
+  AssumedOpens(TermEventLoop term, Leases leases, EvictionIndex index) {
     this.term = term;
     this.leases = leases;
     this.index = index;

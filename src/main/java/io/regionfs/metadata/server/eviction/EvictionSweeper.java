@@ -6,7 +6,7 @@ import io.regionfs.base.model.Layout;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.metadata.server.term.Passes;
 import io.regionfs.metadata.server.term.Proposals;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.metadata.state.EvictionIndex;
 import io.regionfs.metadata.state.EvictionSweep;
 import io.regionfs.metadata.state.records.Nodes;
@@ -45,7 +45,7 @@ final class EvictionSweeper implements Passes.Work {
   /** In this time, a host with a cached replica of a lost sealed file has restored it. */
   private static final long RESTORE_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-  private final Term term;
+  private final TermEventLoop term;
   private final EvictionIndex index;
   private final Evictor evictor;
 
@@ -55,7 +55,7 @@ final class EvictionSweeper implements Passes.Work {
   /** Living hosts that lack the bytes of a file. A report ends with the version of the layout. */
   private final Map<Long, Missing> missing = new HashMap<>();
 
-  /** Until when lost sealed files stay, by {@link Term#now}. */
+  /** Until when lost sealed files stay, by {@link TermEventLoop#now}. */
   private final Map<Long, Long> restorableUntil = new HashMap<>();
 
   /** Files that were removed with their host, and that may still be open. */
@@ -71,7 +71,7 @@ final class EvictionSweeper implements Passes.Work {
   /**
    * @param clock the time of day, in nanoseconds since 1970
    */
-  EvictionSweeper(Term term, EvictionIndex index, Evictor evictor, LongSupplier clock) {
+  EvictionSweeper(TermEventLoop term, EvictionIndex index, Evictor evictor, LongSupplier clock) {
 
     this.term = term;
     this.sweeps = new Passes(term, this);

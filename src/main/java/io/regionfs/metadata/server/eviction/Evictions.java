@@ -1,19 +1,19 @@
 package io.regionfs.metadata.server.eviction;
 
 import io.regionfs.base.model.Layout;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.server.delegations.DelegationRecalls;
 import io.regionfs.metadata.server.leases.CacheLeases;
 import io.regionfs.metadata.server.members.Leases;
 import io.regionfs.metadata.server.term.NodeCalls;
 import io.regionfs.metadata.server.term.Proposals;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.metadata.state.EvictionIndex;
 import io.regionfs.metadata.state.VictimChoice;
 import io.regionfs.metadata.state.VictimChoice.Chosen;
 import io.regionfs.metadata.state.commands.FixedReplies;
-import io.regionfs.metadata.state.records.Changes;
+import io.regionfs.metadata.state.records.ChangedInodes;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.EvictReason;
 import io.regionfs.proto.Evictable;
@@ -61,7 +61,7 @@ public final class Evictions {
   /** Between two tasks that nobody waits for, unless the first has evicted something. */
   private static final long REST_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-  private final Term term;
+  private final TermEventLoop term;
   private final EvictionIndex index = new EvictionIndex();
   private final HostRoom hosts;
   private final Leases leases;
@@ -71,7 +71,7 @@ public final class Evictions {
   private final Chore quotaReserve;
   private final Chore nextHomes;
 
-  /** When a host last got room, by {@link Term#now}. */
+  /** When a host last got room, by {@link TermEventLoop#now}. */
   private final Map<Integer, Long> relievedAt = new HashMap<>();
 
   /** When files were last evicted by the load of their host alone. */
@@ -89,7 +89,7 @@ public final class Evictions {
   /**
    * @param nodes null: nodes cannot be called
    */
-  public Evictions(Term term, Parts parts, @Nullable NodeCalls nodes) {
+  public Evictions(TermEventLoop term, Parts parts, @Nullable NodeCalls nodes) {
     this.term = term;
     this.leases = parts.leases;
     this.hosts = new HostRoom(term, parts.leases);
@@ -110,11 +110,11 @@ public final class Evictions {
   }
 
   private long now() {
-    return Messages.nanos(Messages.time(term.timeOfDay()));
+    return ProtoConversions.nanos(ProtoConversions.time(term.timeOfDay()));
   }
 
   /** Called when a command was applied. */
-  public void applied(Command command, Reply reply, Changes changes) {
+  public void applied(Command command, Reply reply, ChangedInodes changedInodes) {
     index.onRevision(command.getRevision());
     boolean before = needed;
     needed = EvictionIndex.isNeeded(term.names());
@@ -122,7 +122,7 @@ public final class Evictions {
     if ((!before && !needed) || reply.getErrno() != 0) {
       return;
     }
-    boolean rulesChanged = index.applied(term.names(), command, changes);
+    boolean rulesChanged = index.applied(term.names(), command, changedInodes);
     if (rulesChanged || before != needed || operation.hasExpireNode()) {
       sweeper.soon();
     }
@@ -167,7 +167,7 @@ public final class Evictions {
   }
 
   /** Tells a node if it is about to write below a directory that evicts. */
-  public Reply marked(int node, Description command, Reply reply) {
+  public Reply marked(int node, CommandDescription command, Reply reply) {
     boolean below =
         needed
             && reply.getErrno() == 0

@@ -5,7 +5,7 @@ import io.regionfs.metadata.server.delegations.DelegationRecalls;
 import io.regionfs.metadata.server.leases.CacheLeases;
 import io.regionfs.metadata.server.term.NodeCalls;
 import io.regionfs.metadata.server.term.Proposals;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.metadata.state.EvictionIndex;
 import io.regionfs.metadata.state.Namespace;
 import io.regionfs.proto.Evict;
@@ -39,7 +39,7 @@ final class Evictor {
 
   private static final Duration DROP_ATTEMPT = Duration.ofSeconds(1);
 
-  private final Term term;
+  private final TermEventLoop term;
   private final Proposals proposals;
   private final CacheLeases caches;
   private final EvictionIndex index;
@@ -49,7 +49,8 @@ final class Evictor {
   /** What was recalled for each command in progress. */
   private final List<Set<Long>> recalled = new ArrayList<>();
 
-  Evictor(Term term, Evictions.Parts parts, EvictionIndex index, @Nullable NodeCalls nodes) {
+  Evictor(
+      TermEventLoop term, Evictions.Parts parts, EvictionIndex index, @Nullable NodeCalls nodes) {
     this.term = term;
     this.proposals = parts.proposals();
     this.caches = parts.caches();

@@ -4,7 +4,7 @@ import io.regionfs.base.model.Layout;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.metadata.EvictionCalls;
 import io.regionfs.metadata.server.members.Leases;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.metadata.state.VictimChoice;
 import io.regionfs.metadata.state.VictimChoice.Chosen;
 import io.regionfs.proto.MakeRoom;
@@ -39,10 +39,10 @@ final class HostRoom {
   /** Each costs a walk through the files. */
   private static final int MOST_TRIED_HOSTS = 4;
 
-  private final Term term;
+  private final TermEventLoop term;
   private final Leases leases;
 
-  /** When a host was last known to be full, by {@link Term#now}. */
+  /** When a host was last known to be full, by {@link TermEventLoop#now}. */
   private final Map<Integer, Long> fullAt = new HashMap<>();
 
   /** As {@link VictimChoice#homesOfOldest}. */
@@ -53,7 +53,7 @@ final class HostRoom {
     static final Plan NOTHING = new Plan(0, new Chosen(List.of(), 0, false, false));
   }
 
-  HostRoom(Term term, Leases leases) {
+  HostRoom(TermEventLoop term, Leases leases) {
     this.term = term;
     this.leases = leases;
   }

@@ -1,6 +1,6 @@
 package io.regionfs.metadata.server.leases;
 
-import io.regionfs.metadata.Description;
+import io.regionfs.metadata.CommandDescription;
 import io.regionfs.metadata.ReadReports;
 import io.regionfs.metadata.server.delegations.DelegationRecalls;
 import io.regionfs.metadata.server.delegations.JournalRecalls;
@@ -8,9 +8,9 @@ import io.regionfs.metadata.server.term.Alarm;
 import io.regionfs.metadata.server.term.NodeCalls;
 import io.regionfs.metadata.server.term.Proposals;
 import io.regionfs.metadata.server.term.ServiceMetrics;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.metadata.state.Namespace;
-import io.regionfs.metadata.state.records.Changes;
+import io.regionfs.metadata.state.records.ChangedInodes;
 import io.regionfs.metadata.state.records.Delegations;
 import io.regionfs.metadata.state.records.Nodes;
 import io.regionfs.proto.DirectoryEntry;
@@ -116,7 +116,7 @@ public final class CacheLeases {
   /** The files of an ended home are recalled in turn, because each may be owed by all nodes. */
   private static final int MOST_PENDING = 5_000;
 
-  private final Term term;
+  private final TermEventLoop term;
   private final Duration length;
   private final ServiceMetrics metrics;
   private final GrantTable grants = new GrantTable(MOST_GRANTS);
@@ -145,7 +145,7 @@ public final class CacheLeases {
    * @param recentOpens hears of the opens that answers to recalls list
    */
   public CacheLeases(
-      Term term,
+      TermEventLoop term,
       Duration cacheLease,
       @Nullable NodeCalls nodes,
       DelegationRecalls delegations,
@@ -306,7 +306,7 @@ public final class CacheLeases {
   }
 
   /** For a command that {@code ClientLeases#isLatest}. */
-  public void onDropped(Request request, Description command) {
+  public void onDropped(Request request, CommandDescription command) {
     for (long directory : command.directories()) {
       if (request.getForgottenList().contains(directory) && term.names().isDirectory(directory)) {
         recalls.onDropped(request.getNode(), directory);
@@ -317,31 +317,31 @@ public final class CacheLeases {
   /**
    * For a reply that no command of this term has made: completes when it shows no pending change.
    */
-  public CompletableFuture<Void> shownBy(Description command, Reply reply) {
+  public CompletableFuture<Void> shownBy(CommandDescription command, Reply reply) {
     return PendingChange.endOf(recalls.repeated(command, reply));
   }
 
   /** See {@link Grants#withLeaseOnFile}. */
-  public Reply withLeaseOnFile(Request request, Description command, Reply reply) {
+  public Reply withLeaseOnFile(Request request, CommandDescription command, Reply reply) {
     return mayGrant() ? granting.withLeaseOnFile(term.names(), request, command, reply) : reply;
   }
 
   /** Called when a command was applied. Completes when no cache can show the old state any more. */
   public CompletableFuture<Void> changed(
-      Request sender, Description command, Reply reply, Changes changes) {
+      Request sender, CommandDescription command, Reply reply, ChangedInodes changedInodes) {
     Operation operation = command.operation();
-    List<Long> inodes = new ArrayList<>(changes.count());
-    for (int i = 0; i < changes.count(); i++) {
-      inodes.add(changes.inode(i));
+    List<Long> inodes = new ArrayList<>(changedInodes.count());
+    for (int i = 0; i < changedInodes.count(); i++) {
+      inodes.add(changedInodes.inode(i));
     }
     if (ReadReports.isReport(operation)) {
       inodes.forEach(inode -> accessed(inode, sender.getNode()));
       inodes.clear();
     }
-    for (Changes.Told told : changes.told()) {
+    for (ChangedInodes.Told told : changedInodes.told()) {
       told.nodes().forEach(node -> grantTo(node, told.inode()));
     }
-    for (long inode : changes.toldToAll()) {
+    for (long inode : changedInodes.toldToAll()) {
       if (!term.names().inodes().delegations().isDelegated(inode)) { // else no other node reads it
         living(term.names()).forEach(node -> grantTo(node, inode));
       }

@@ -1,10 +1,10 @@
 package io.regionfs.metadata.server.leases;
 
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.ChangedName;
-import io.regionfs.metadata.Description.Trait;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.ChangedName;
+import io.regionfs.metadata.CommandDescription.Trait;
 import io.regionfs.metadata.server.term.ServiceMetrics;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.metadata.state.Namespace;
 import io.regionfs.net.rpc.RpcTransport;
 import io.regionfs.proto.Attributes;
@@ -29,7 +29,7 @@ final class Grants {
   private static final int BYTES_PER_GRANT = 10;
   private static final int ENVELOPE_BYTES = 64;
 
-  private final Term term;
+  private final TermEventLoop term;
   private final GrantTable table;
   private final RecallTracker recalls;
   private final UnloggedOpens opens;
@@ -37,7 +37,7 @@ final class Grants {
   private int endedHomes;
 
   Grants(
-      Term term,
+      TermEventLoop term,
       GrantTable table,
       RecallTracker recalls,
       UnloggedOpens opens,
@@ -101,7 +101,7 @@ final class Grants {
   }
 
   /** Adds a lease on the file of a command to its reply, because the kernel asks for it next. */
-  Reply withLeaseOnFile(Namespace names, Request request, Description command, Reply reply) {
+  Reply withLeaseOnFile(Namespace names, Request request, CommandDescription command, Reply reply) {
     boolean wanted =
         command.is(Trait.LEASES_FILE) && request.getLeaseTerm() != 0 && reply.getErrno() == 0;
     LeaseHolder holder = wanted ? holder(names, request) : null;

@@ -3,7 +3,7 @@ package io.regionfs.metadata.server.leases;
 import io.regionfs.base.threads.Backoff;
 import io.regionfs.metadata.server.term.NodeCalls;
 import io.regionfs.metadata.server.term.ServiceMetrics;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.proto.NewAccessTime;
 import io.regionfs.proto.Recall;
 import io.regionfs.proto.RecentOpen;
@@ -58,7 +58,7 @@ final class Outbox {
    * @param recentOpens hears of the opens that answers list
    */
   record Context(
-      Term term,
+      TermEventLoop term,
       NodeCalls nodes,
       RecallTracker recalls,
       UnloggedOpens opens,
@@ -115,7 +115,7 @@ final class Outbox {
     Recall.Builder message = Recall.newBuilder().setTerm(context.term.number());
     sentTimesLast = !accessed.isEmpty() && !(recalls && sentTimesLast);
     var _ =
-        Term.attempt(() -> sentTimesLast ? sendTimes(message) : sendRecalls(message))
+        TermEventLoop.attempt(() -> sentTimesLast ? sendTimes(message) : sendRecalls(message))
             .whenComplete(this::onOutcome);
   }
 

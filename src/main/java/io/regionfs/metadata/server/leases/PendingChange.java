@@ -1,6 +1,6 @@
 package io.regionfs.metadata.server.leases;
 
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -37,7 +37,7 @@ final class PendingChange {
   }
 
   static CompletableFuture<Void> endOf(@Nullable PendingChange change) {
-    return change == null ? Term.NOW : change.done;
+    return change == null ? TermEventLoop.NOW : change.done;
   }
 
   boolean isWaiting() {

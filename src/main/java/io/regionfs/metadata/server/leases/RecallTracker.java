@@ -1,8 +1,8 @@
 package io.regionfs.metadata.server.leases;
 
 import io.regionfs.base.threads.ClockDrift;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.Trait;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.Trait;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
 import java.time.Duration;
@@ -152,7 +152,7 @@ final class RecallTracker {
    * @return what the command's reply waits for
    */
   @Nullable PendingChange changed(
-      Description command, Reply reply, List<Long> inodes, Request sender, long now) {
+      CommandDescription command, Reply reply, List<Long> inodes, Request sender, long now) {
 
     if (grants.size() == 0 && pendingChanges == 0) {
       return null;
@@ -199,7 +199,7 @@ final class RecallTracker {
    * Returns what the reply waits for if the command had been applied before and its reply was found
    * in the state.
    */
-  @Nullable PendingChange repeated(Description command, Reply reply) {
+  @Nullable PendingChange repeated(CommandDescription command, Reply reply) {
     if (pendingChanges == 0) {
       return null;
     }
@@ -225,7 +225,7 @@ final class RecallTracker {
    * could reveal. A refusal may reveal the inode behind any name, and a rename between directories
    * where these are in the tree.
    */
-  private void build(PendingChange hold, Description command, Reply reply) {
+  private void build(PendingChange hold, CommandDescription command, Reply reply) {
     followEarlier(hold);
     if (reply.getErrno() != 0 || command.crossesDirectories()) {
       latest.values().forEach(hold::follow);

@@ -1,6 +1,6 @@
 package io.regionfs.metadata.server.leases;
 
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.ReadReports;
 import io.regionfs.metadata.Relatime;
 import io.regionfs.metadata.state.Namespace;
@@ -28,7 +28,8 @@ public final class ReportedReads {
       if (file.getInode() != 0
           && !names.inodes().delegations().isDelegated(read.getInode())
           && (!read.hasAtimeBefore() || read.getAtimeBefore().equals(file.getAtime()))
-          && Relatime.moves(Messages.instant(read.getAtime()), Messages.attributes(file))) {
+          && Relatime.moves(
+              ProtoConversions.instant(read.getAtime()), ProtoConversions.attributes(file))) {
         left.addCloses(read.toBuilder().clearAtimeBefore());
       }
     }

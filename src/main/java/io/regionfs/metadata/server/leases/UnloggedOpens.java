@@ -1,8 +1,8 @@
 package io.regionfs.metadata.server.leases;
 
-import io.regionfs.metadata.Description;
+import io.regionfs.metadata.CommandDescription;
 import io.regionfs.metadata.server.term.Proposals;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.metadata.state.EndangeredFiles;
 import io.regionfs.metadata.state.Namespace;
 import io.regionfs.proto.Acquired;
@@ -60,7 +60,7 @@ public final class UnloggedOpens {
   /** Of each kind, in the reply to one renewal. They fit into a message. */
   private static final int MOST_AT_ONCE = 1000;
 
-  private final Term term;
+  private final TermEventLoop term;
   private final RecallTracker recalls;
   private final Proposals proposals;
   private final Set<Fence> standing = new LinkedHashSet<>();
@@ -71,10 +71,10 @@ public final class UnloggedOpens {
   /** Keeps new leases from the files of one command. */
   public final class Fence {
     private final Request request;
-    private final Description command;
+    private final CommandDescription command;
     private final List<Long> files;
 
-    private Fence(Request request, Description command) {
+    private Fence(Request request, CommandDescription command) {
       this.request = request;
       this.command = command;
       this.files = EndangeredFiles.of(term.names(), command);
@@ -109,7 +109,7 @@ public final class UnloggedOpens {
     }
   }
 
-  UnloggedOpens(Term term, RecallTracker recalls, Proposals proposals) {
+  UnloggedOpens(TermEventLoop term, RecallTracker recalls, Proposals proposals) {
     this.term = term;
     this.recalls = recalls;
     this.proposals = proposals;
@@ -130,7 +130,7 @@ public final class UnloggedOpens {
   }
 
   /** The first of the steps above. */
-  public Fence raiseFence(Request request, Description command) {
+  public Fence raiseFence(Request request, CommandDescription command) {
     Fence fence = new Fence(request, command);
     standing.add(fence);
     return fence;
@@ -139,8 +139,8 @@ public final class UnloggedOpens {
   /** Takes all steps for a command of the leader itself. Fails as the proposal does. */
   public CompletableFuture<Reply> guard(
       Operation operation, Supplier<CompletableFuture<Reply>> proposal) {
-    Fence fence = raiseFence(Request.getDefaultInstance(), Description.of(operation));
-    return Term.attempt(fence::recall)
+    Fence fence = raiseFence(Request.getDefaultInstance(), CommandDescription.of(operation));
+    return TermEventLoop.attempt(fence::recall)
         .thenApply(over -> fence.logOpensOfSilentNodes())
         .thenCompose(
             reply -> reply == null ? proposal.get() : CompletableFuture.completedFuture(reply))

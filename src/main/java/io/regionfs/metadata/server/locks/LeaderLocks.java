@@ -11,7 +11,7 @@ import io.regionfs.metadata.server.term.Admission;
 import io.regionfs.metadata.server.term.Alarm;
 import io.regionfs.metadata.server.term.NodeCalls;
 import io.regionfs.metadata.server.term.Proposals;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.metadata.state.commands.FixedReplies;
 import io.regionfs.metadata.state.records.Nodes;
 import io.regionfs.proto.FileLock;
@@ -68,7 +68,7 @@ public final class LeaderLocks {
   private static final Reply NO_MEMBER =
       FixedReplies.refusal(Errno.ESTALE, "the node's membership has ended");
 
-  private final Term term;
+  private final TermEventLoop term;
   private final Proposals proposals;
   private final MarkCommands marks;
   private final Admission admission;
@@ -87,7 +87,7 @@ public final class LeaderLocks {
   private int size;
 
   public LeaderLocks(
-      Term term,
+      TermEventLoop term,
       Proposals proposals,
       DelegationRecalls delegations,
       Admission admission,
@@ -158,7 +158,9 @@ public final class LeaderLocks {
   private static boolean isValid(int node, LockReport report) {
     for (List<FileLock> locks : List.of(report.getHeldList(), report.getRequestsList())) {
       for (FileLock lock : locks) {
-        if (lock.getNode() != node || lock.getFirst() < Lock.BEFORE_FIRST_BYTE || lock.getFirst() > lock.getLast()) {
+        if (lock.getNode() != node
+            || lock.getFirst() < Lock.BEFORE_FIRST_BYTE
+            || lock.getFirst() > lock.getLast()) {
           return false;
         }
       }

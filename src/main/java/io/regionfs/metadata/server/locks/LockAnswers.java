@@ -4,7 +4,7 @@ import io.regionfs.base.threads.Environment;
 import io.regionfs.metadata.server.locks.LockQueue.Ask;
 import io.regionfs.metadata.server.locks.LockQueue.Holder;
 import io.regionfs.metadata.server.term.Proposals;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.proto.LockAnswer;
 import io.regionfs.proto.LockOutcome;
 import io.regionfs.proto.LockReports;
@@ -29,14 +29,17 @@ final class LockAnswers {
   /** A connection has few places for calls, and the unlock needs one. */
   private static final int MOST_HELD_PER_NODE = 4;
 
-  private final Term term;
+  private final TermEventLoop term;
   private final Proposals proposals;
   private final LockClaims nodes;
   private final BiPredicate<LockQueue, Holder> mayBeAlone;
   private final Map<Integer, Integer> heldCalls = new HashMap<>();
 
   LockAnswers(
-      Term term, Proposals proposals, LockClaims nodes, BiPredicate<LockQueue, Holder> mayBeAlone) {
+      TermEventLoop term,
+      Proposals proposals,
+      LockClaims nodes,
+      BiPredicate<LockQueue, Holder> mayBeAlone) {
     this.term = term;
     this.proposals = proposals;
     this.nodes = nodes;

@@ -1,7 +1,7 @@
 package io.regionfs.metadata.server.locks;
 
 import io.regionfs.metadata.server.term.NodeCalls;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.proto.LockClaim;
 import io.regionfs.proto.LockMark;
 import io.regionfs.proto.Recall;
@@ -28,14 +28,14 @@ final class LockClaims {
   private static final Duration ATTEMPT = Duration.ofMillis(500);
   private static final Duration PAUSE = Duration.ofMillis(50);
 
-  private final Term term;
+  private final TermEventLoop term;
   private final @Nullable NodeCalls nodes;
   private final LeaderLocks locks;
 
   /** The nodes that are being called, each with its files. */
   private final Map<Integer, Set<Long>> due = new HashMap<>();
 
-  LockClaims(Term term, @Nullable NodeCalls nodes, LeaderLocks locks) {
+  LockClaims(TermEventLoop term, @Nullable NodeCalls nodes, LeaderLocks locks) {
     this.term = term;
     this.nodes = nodes;
     this.locks = locks;

@@ -4,7 +4,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.metadata.server.delegations.DelegationRecalls;
 import io.regionfs.metadata.server.log.LogFullException;
 import io.regionfs.metadata.server.term.Proposals;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.metadata.state.commands.FixedReplies;
 import io.regionfs.metadata.state.records.LockMarks;
 import io.regionfs.proto.LockMark;
@@ -18,11 +18,11 @@ import java.util.concurrent.CompletableFuture;
 final class MarkCommands {
   private static final int MOST_AT_ONCE = 1_000;
 
-  private final Term term;
+  private final TermEventLoop term;
   private final Proposals proposals;
   private final DelegationRecalls delegations;
 
-  MarkCommands(Term term, Proposals proposals, DelegationRecalls delegations) {
+  MarkCommands(TermEventLoop term, Proposals proposals, DelegationRecalls delegations) {
     this.term = term;
     this.proposals = proposals;
     this.delegations = delegations;

@@ -1,7 +1,7 @@
 package io.regionfs.metadata.server.members;
 
 import io.regionfs.metadata.server.term.Proposals;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.proto.EndSessions;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
@@ -28,9 +28,9 @@ public final class ClientLeases {
 
   private final long leaseNanos;
   private final Proposals proposals;
-  private final Term term;
+  private final TermEventLoop term;
 
-  /** Times are those of {@link Term#now}. */
+  /** Times are those of {@link TermEventLoop#now}. */
   private final Map<Long, Long> heard = new HashMap<>();
 
   /** Up to which number the commands of these clients have ended. The log may lag behind this. */
@@ -41,7 +41,7 @@ public final class ClientLeases {
   /** The time from which the silence of a client counts that has not called in this term. */
   private long start;
 
-  public ClientLeases(Duration lease, Proposals proposals, Term term) {
+  public ClientLeases(Duration lease, Proposals proposals, TermEventLoop term) {
     this.leaseNanos = lease.toNanos();
     this.proposals = proposals;
     this.term = term;

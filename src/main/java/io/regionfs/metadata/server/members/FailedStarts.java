@@ -2,7 +2,7 @@ package io.regionfs.metadata.server.members;
 
 import io.regionfs.metadata.server.delegations.JournalRecalls;
 import io.regionfs.metadata.server.term.Proposals;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.metadata.state.records.Nodes;
 import io.regionfs.proto.Operation;
 import java.time.Duration;
@@ -15,7 +15,7 @@ import java.util.Set;
  * host knows it as new. Confined to the event loop.
  */
 final class FailedStarts {
-  private final Term term;
+  private final TermEventLoop term;
   private final Proposals proposals;
   private final JournalRecalls journals;
   private final Duration cacheLease;
@@ -28,7 +28,7 @@ final class FailedStarts {
    * @param changed runs after a node has been forgotten
    */
   FailedStarts(
-      Term term,
+      TermEventLoop term,
       Proposals proposals,
       JournalRecalls journals,
       Duration cacheLease,

@@ -1,7 +1,7 @@
 package io.regionfs.metadata.server.members;
 
 import io.regionfs.metadata.server.term.Alarm;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import java.time.Duration;
 
 /**
@@ -12,20 +12,20 @@ import java.time.Duration;
 final class LeaseAlarm {
   private static final int LOOKS_PER_LEASE = 10;
 
-  private final Term term;
+  private final TermEventLoop term;
   private final long leaseNanos;
   private final Alarm alarm;
 
   /**
    * @param look has to {@link #watch} the leases that are left
    */
-  LeaseAlarm(Term term, Duration lease, Runnable look) {
+  LeaseAlarm(TermEventLoop term, Duration lease, Runnable look) {
     this.term = term;
     this.leaseNanos = lease.toNanos();
     this.alarm = new Alarm(term, look);
   }
 
-  /** Takes the start of a lease, by {@link Term#now}. */
+  /** Takes the start of a lease, by {@link TermEventLoop#now}. */
   void watch(long start) {
     long untilHalf = start + leaseNanos / 2 - term.now();
     alarm.setWithin(Duration.ofNanos(untilHalf > 0 ? untilHalf : leaseNanos / LOOKS_PER_LEASE));

@@ -1,6 +1,6 @@
 package io.regionfs.metadata.server.members;
 
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.proto.Renew;
 import java.time.Duration;
 import java.util.Collection;
@@ -27,7 +27,7 @@ public final class Leases {
   public static final Duration FIRST_REPORTS = Duration.ofSeconds(4);
 
   private final Duration length;
-  private final Term term;
+  private final TermEventLoop term;
   private final Map<Integer, Lease> byNode = new HashMap<>();
   private final LeaseAlarm alarm;
   private final IntConsumer expired;
@@ -39,7 +39,7 @@ public final class Leases {
   private final long start;
 
   /**
-   * Times are those of {@link Term#now}.
+   * Times are those of {@link TermEventLoop#now}.
    *
    * @param renewed when the node itself asked for it last; null: not since this replica leads
    * @param extended when it was last said to be restarting; otherwise the start
@@ -53,7 +53,7 @@ public final class Leases {
   /**
    * @param expired is told of each node whose lease has ended by time
    */
-  public Leases(Duration length, Term term, IntConsumer expired) {
+  public Leases(Duration length, TermEventLoop term, IntConsumer expired) {
     this.length = length;
     this.term = term;
     this.expired = expired;
@@ -83,7 +83,7 @@ public final class Leases {
   public CompletableFuture<Void> awaitLoads(Duration most) {
     long left = Math.min(most.toNanos(), start + FIRST_REPORTS.toNanos() - term.now());
     return unreported.isEmpty() || left <= 0
-        ? Term.NOW
+        ? TermEventLoop.NOW
         : term.pause(Duration.ofNanos(left)).runAfterEither(reported, () -> {});
   }
 

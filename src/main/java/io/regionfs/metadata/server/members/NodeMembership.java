@@ -2,13 +2,13 @@ package io.regionfs.metadata.server.members;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.NodeId;
-import io.regionfs.metadata.Messages;
-import io.regionfs.metadata.Revision;
+import io.regionfs.metadata.CommandRevision;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.server.delegations.JournalRecalls;
 import io.regionfs.metadata.server.leases.CacheLeases;
 import io.regionfs.metadata.server.term.NodeCalls;
 import io.regionfs.metadata.server.term.Proposals;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.metadata.state.Namespace;
 import io.regionfs.metadata.state.QuotaSpace;
 import io.regionfs.metadata.state.commands.FixedReplies;
@@ -78,7 +78,7 @@ public final class NodeMembership {
   private final Runnable changed;
 
   public NodeMembership(
-      Term term,
+      TermEventLoop term,
       String configuredId,
       Proposals proposals,
       Leases leases,
@@ -254,12 +254,12 @@ public final class NodeMembership {
    */
   public @Nullable Reply refusalOfDrained(Request request, Operation operation) {
     Create create = operation.getCreate();
-    if (!create.hasParentHome() || request.getRevision() < Revision.AVOIDS_DRAINED_HOSTS) {
+    if (!create.hasParentHome() || request.getRevision() < CommandRevision.AVOIDS_DRAINED_HOSTS) {
       return null;
     }
     List<NodeId> hosts =
         create.hasLayout()
-            ? Messages.layout(create.getLayout()).hosts()
+            ? ProtoConversions.layout(create.getLayout()).hosts()
             : List.of(new NodeId(create.getHome()));
     for (NodeId host : hosts) {
       Renew load = leases.load(host.value());

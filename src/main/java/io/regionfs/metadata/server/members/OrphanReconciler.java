@@ -3,11 +3,11 @@ package io.regionfs.metadata.server.members;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.RegionStat;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.server.term.NodeCalls;
 import io.regionfs.metadata.server.term.Passes;
 import io.regionfs.metadata.server.term.Proposals;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.metadata.state.Namespace.Unsettled;
 import io.regionfs.metadata.state.records.Nodes;
 import io.regionfs.proto.Attributes;
@@ -57,7 +57,7 @@ public final class OrphanReconciler implements Passes.Work {
   /** The number of inodes that one event examines. */
   private static final int SLICE = 10_000;
 
-  private final Term term;
+  private final TermEventLoop term;
   private final Proposals proposals;
   private final NodeCalls nodes;
   private final LapseFence lapses;
@@ -87,7 +87,8 @@ public final class OrphanReconciler implements Passes.Work {
   /**
    * @param opening whether a command that opens this inode is in progress
    */
-  public OrphanReconciler(Term term, Proposals proposals, NodeCalls nodes, LongPredicate opening) {
+  public OrphanReconciler(
+      TermEventLoop term, Proposals proposals, NodeCalls nodes, LongPredicate opening) {
     this.term = term;
     this.proposals = proposals;
     this.nodes = nodes;
@@ -231,7 +232,7 @@ public final class OrphanReconciler implements Passes.Work {
     Attributes known = term.names().query(query).getAttributes();
     List<Reply> others = new ArrayList<>();
     List<Integer> otherHosts =
-        Messages.layout(known).primaries().stream()
+        ProtoConversions.layout(known).primaries().stream()
             .map(NodeId::value)
             .filter(host -> host != known.getHome())
             .toList();
@@ -287,10 +288,10 @@ public final class OrphanReconciler implements Passes.Work {
 
   /** Adds the memory and the times of the file's other parts, except lost ones. */
   private void propose(Unsettled file, Settle first, List<Reply> others) {
-    RegionStat all = Messages.regionStat(first);
+    RegionStat all = ProtoConversions.regionStat(first);
     for (Reply other : others) {
       if (other.getHome().hasStat()) {
-        all = all.withOtherPart(Messages.regionStat(other.getHome().getStat()));
+        all = all.withOtherPart(ProtoConversions.regionStat(other.getHome().getStat()));
       }
     }
     if (!opening.test(file.inode()) && isUnsettled(file) && watched == file.inode()) {
@@ -298,7 +299,7 @@ public final class OrphanReconciler implements Passes.Work {
       closed.remove(file.inode());
       proposals.proposeUnanswered(
           Operation.newBuilder()
-              .setSettle(Messages.settle(new InodeId(file.inode()), all))
+              .setSettle(ProtoConversions.settle(new InodeId(file.inode()), all))
               .build());
     } else if (awaitsSettling(file.inode())) {
       postponed = true;

@@ -1,7 +1,7 @@
 package io.regionfs.metadata.server.members;
 
 import io.regionfs.metadata.server.delegations.JournalRecalls;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
@@ -12,7 +12,7 @@ import java.util.concurrent.CompletableFuture;
 final class SoleNode {
   private static final Duration PAUSE = Duration.ofMillis(100);
 
-  private final Term term;
+  private final TermEventLoop term;
   private final JournalRecalls journals;
 
   /**
@@ -20,7 +20,7 @@ final class SoleNode {
    */
   private int told;
 
-  SoleNode(Term term, JournalRecalls journals) {
+  SoleNode(TermEventLoop term, JournalRecalls journals) {
     this.term = term;
     this.journals = journals;
   }

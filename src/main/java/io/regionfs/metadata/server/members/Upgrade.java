@@ -4,7 +4,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.metadata.ClusterVersion;
 import io.regionfs.metadata.server.term.Alarm;
 import io.regionfs.metadata.server.term.Proposals;
-import io.regionfs.metadata.server.term.Term;
+import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.metadata.server.term.VoterReleases;
 import io.regionfs.metadata.state.Namespace;
 import io.regionfs.metadata.state.commands.FixedReplies;
@@ -42,7 +42,7 @@ public final class Upgrade {
   private final Alarm nextLook;
   private Map<Integer, OptionalInt> lastAnswers = Map.of();
 
-  public Upgrade(Term term, Proposals proposals, VoterReleases voters) {
+  public Upgrade(TermEventLoop term, Proposals proposals, VoterReleases voters) {
     this.names = term.names();
     this.proposals = proposals;
     this.voters = voters;

@@ -12,7 +12,7 @@ import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotCopier;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotStorage;
 import com.alipay.sofa.jraft.storage.snapshot.local.LocalSnapshotWriter;
 import io.regionfs.base.posix.DurableFiles;
-import io.regionfs.metadata.state.Replica;
+import io.regionfs.metadata.state.MetaReplicaState;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -184,7 +184,7 @@ final class ChecksummedSnapshots extends LocalSnapshotStorage {
       throw new IOException(WRONG_SEAL);
     }
     try (InputStream state = Files.newInputStream(directory.resolve(STATE))) {
-      Replica.checkSnapshot(state);
+      MetaReplicaState.checkSnapshot(state);
     }
   }
 

@@ -6,8 +6,8 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.ByteToMessageDecoder;
 import io.regionfs.net.auth.ClientProof;
 import io.regionfs.net.auth.ClusterSecret;
-import io.regionfs.net.auth.Purpose;
-import io.regionfs.net.auth.Refusal;
+import io.regionfs.net.auth.ConnectionPurpose;
+import io.regionfs.net.auth.RefusalReason;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetSocketAddress;
@@ -61,7 +61,7 @@ final class ClientGate extends ByteToMessageDecoder {
     InetSocketAddress server = (InetSocketAddress) context.channel().remoteAddress();
     try {
       if (proof == null) {
-        proof = ClientProof.answer(secret, Purpose.LOG, message, server, NOTHING);
+        proof = ClientProof.answer(secret, ConnectionPurpose.LOG, message, server, NOTHING);
         context.writeAndFlush(Unpooled.wrappedBuffer(proof.message()));
       } else {
         proof.check(message);
@@ -81,7 +81,7 @@ final class ClientGate extends ByteToMessageDecoder {
     if (cause.getCause() instanceof SSLException) {
       refusals.report(
           (InetSocketAddress) context.channel().remoteAddress(),
-          Refusal.WRONG_CERTIFICATE.toClient());
+          RefusalReason.WRONG_CERTIFICATE.toClient());
     }
     context.close();
   }

@@ -12,7 +12,7 @@ import com.alipay.sofa.jraft.util.Endpoint;
 import com.alipay.sofa.jraft.util.SPI;
 import io.netty.handler.ssl.SslHandler;
 import io.regionfs.net.auth.ClusterSecret;
-import io.regionfs.net.auth.Purpose;
+import io.regionfs.net.auth.ConnectionPurpose;
 import io.regionfs.net.auth.ServerProof;
 import io.regionfs.net.auth.tls.Encryption;
 import java.io.IOException;
@@ -75,7 +75,9 @@ public final class EngineRpcFactory extends BoltRaftRpcFactory {
     if (secret.isPresent()) {
       ServerProof proof =
           new ServerProof(
-              secret, Purpose.LOG, new InetSocketAddress(endpoint.getIp(), endpoint.getPort()));
+              secret,
+              ConnectionPurpose.LOG,
+              new InetSocketAddress(endpoint.getIp(), endpoint.getPort()));
       WaitingChannels waiting = new WaitingChannels();
       ((BoltRpcServer) server)
           .getServer()

@@ -4,8 +4,8 @@ import com.alipay.sofa.jraft.core.State;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.threads.Backoff;
 import io.regionfs.base.threads.DaemonThreads;
-import io.regionfs.metadata.server.log.ReplicaGroup.Verified;
-import io.regionfs.metadata.state.Replica;
+import io.regionfs.metadata.server.log.MetaReplicaGroup.Verified;
+import io.regionfs.metadata.state.MetaReplicaState;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
@@ -39,7 +39,7 @@ final class EngineSupervisor implements LogStateMachine.Events {
       "hears from no leader: a majority must run, and reach this replica's second port";
 
   private final RaftOptions options;
-  private final Replica replica;
+  private final MetaReplicaState replicaState;
   private final LeaderTracker leaders;
   private final Appender appender;
   private final ReadBarriers barriers;
@@ -73,18 +73,18 @@ final class EngineSupervisor implements LogStateMachine.Events {
 
   EngineSupervisor(
       RaftOptions options,
-      Replica replica,
+      MetaReplicaState replicaState,
       LeaderTracker leaders,
       Appender appender,
       ReadBarriers barriers,
       LongSupplier freeBytes) {
     this.options = options;
-    this.replica = replica;
+    this.replicaState = replicaState;
     this.leaders = leaders;
     this.appender = appender;
     this.barriers = barriers;
     this.space = new DiskSpace(options.directory(), options.minFreeBytes(), freeBytes);
-    this.snapshots = new Snapshots(replica, space, workers);
+    this.snapshots = new Snapshots(replicaState, space, workers);
   }
 
   /** Opens the first engine and starts the watching thread. */
@@ -101,7 +101,7 @@ final class EngineSupervisor implements LogStateMachine.Events {
   }
 
   private void live() throws IOException {
-    LogStateMachine fresh = new LogStateMachine(replica, snapshots, leaders, this);
+    LogStateMachine fresh = new LogStateMachine(replicaState, snapshots, leaders, this);
     machine = fresh;
     broken = false;
     Engine opened =
@@ -225,7 +225,7 @@ final class EngineSupervisor implements LogStateMachine.Events {
         SnapshotSchedule due = schedule;
         LogPosition before = position;
         position = position();
-        long inodes = replica.read(names -> names.inodes().count());
+        long inodes = replicaState.read(names -> names.inodes().count());
         space.check(due == null ? 0 : due.bytesToCome(position, inodes));
         if (current != null && current.node().getNodeState() == State.STATE_ERROR && !broken) {
           broke("it reports an error");
@@ -290,7 +290,7 @@ final class EngineSupervisor implements LogStateMachine.Events {
     }
     LOG.warn("Opens the log in {} again: {}", options.directory(), reason);
     die();
-    replica.reset();
+    replicaState.reset();
     try {
       LogDirectory.checkOwned(options.directory());
       live();

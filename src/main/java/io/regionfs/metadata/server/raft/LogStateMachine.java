@@ -10,11 +10,11 @@ import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.error.RaftException;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotReader;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
-import io.regionfs.metadata.server.log.ReplicaGroup.Verified;
+import io.regionfs.metadata.server.log.MetaReplicaGroup.Verified;
 import io.regionfs.metadata.server.raft.Appender.Applied;
 import io.regionfs.metadata.server.raft.Appender.Entry;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.metadata.state.Namespace;
-import io.regionfs.metadata.state.Replica;
 import io.regionfs.proto.Batch;
 import io.regionfs.proto.Command;
 import java.io.IOException;
@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
 final class LogStateMachine extends StateMachineAdapter {
   private static final Logger LOG = LoggerFactory.getLogger(LogStateMachine.class);
 
-  private final Replica replica;
+  private final MetaReplicaState replicaState;
   private final Snapshots snapshots;
   private final LeaderTracker leaders;
   private final Events events;
@@ -54,8 +54,9 @@ final class LogStateMachine extends StateMachineAdapter {
     void broke(String reason);
   }
 
-  LogStateMachine(Replica replica, Snapshots snapshots, LeaderTracker leaders, Events events) {
-    this.replica = replica;
+  LogStateMachine(
+      MetaReplicaState replicaState, Snapshots snapshots, LeaderTracker leaders, Events events) {
+    this.replicaState = replicaState;
     this.snapshots = snapshots;
     this.leaders = leaders;
     this.events = events;
@@ -115,7 +116,7 @@ final class LogStateMachine extends StateMachineAdapter {
    */
   private Applied apply(Command command) {
     try {
-      return new Applied(replica.apply(command), null);
+      return new Applied(replicaState.apply(command), null);
     } catch (RuntimeException e) {
       LOG.error("Could not apply {}", command.getOperation().getOperationCase(), e);
       return new Applied(null, e);
@@ -129,7 +130,7 @@ final class LogStateMachine extends StateMachineAdapter {
     betweenEntries.lock();
     try {
       long index = Math.max(lastEntry, appliedIndex.getAsLong());
-      return new Verified(index, replica.read(Namespace::fingerprint));
+      return new Verified(index, replicaState.read(Namespace::fingerprint));
     } finally {
       betweenEntries.unlock();
     }

@@ -1,7 +1,7 @@
 package io.regionfs.metadata.server.raft;
 
 import com.alipay.sofa.jraft.util.Endpoint;
-import io.regionfs.base.model.SocketName;
+import io.regionfs.base.model.SocketAddressText;
 import io.regionfs.base.threads.DaemonThreads;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
@@ -52,7 +52,7 @@ final class PeerLookups implements AutoCloseable {
   }
 
   private Supplier<Optional<Endpoint>> source(Endpoint peer) {
-    if (peer.getIp().matches(SocketName.HOST_NAME)) {
+    if (peer.getIp().matches(SocketAddressText.HOST_NAME)) {
       return new Name(peer)::address;
     }
     Optional<Endpoint> fixed = Optional.of(PeerNames.unescaped(peer));
@@ -91,7 +91,7 @@ final class PeerLookups implements AutoCloseable {
       try {
         List<Endpoint> found =
             Stream.of(names.addressesOf(peer.getIp()))
-                .map(ip -> new Endpoint(SocketName.of(ip), peer.getPort()))
+                .map(ip -> new Endpoint(SocketAddressText.of(ip), peer.getPort()))
                 .toList();
         Endpoint before = address;
         if (before == null || !found.contains(before)) {

@@ -2,7 +2,7 @@ package io.regionfs.metadata.server.raft;
 
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.util.Endpoint;
-import io.regionfs.base.model.SocketName;
+import io.regionfs.base.model.SocketAddressText;
 import io.regionfs.proto.ReplicaAddress;
 import java.net.InetSocketAddress;
 import java.util.regex.Pattern;
@@ -49,7 +49,8 @@ final class PeerNames {
   }
 
   static PeerId peer(int id, InetSocketAddress calls) {
-    String host = calls.isUnresolved() ? calls.getHostString() : SocketName.of(calls.getAddress());
+    String host =
+        calls.isUnresolved() ? calls.getHostString() : SocketAddressText.of(calls.getAddress());
     return new PeerId(host, calls.getPort() + RaftOptions.ENGINE_PORT_OFFSET, id);
   }
 
@@ -57,12 +58,13 @@ final class PeerNames {
     return peer.getIdx();
   }
 
-  /** The address where a replica answers calls, as a {@link SocketName}. */
+  /** The address where a replica answers calls, as a {@link SocketAddressText}. */
   static String address(PeerId peer, RaftOptions options) {
     if (peer.getEndpoint().equals(NOWHERE.getEndpoint())) {
-      return SocketName.of(ownAddress(options));
+      return SocketAddressText.of(ownAddress(options));
     }
-    String prefix = peer.getIp().matches(SocketName.HOST_NAME) ? SocketName.BY_NAME : "";
+    String prefix =
+        peer.getIp().matches(SocketAddressText.HOST_NAME) ? SocketAddressText.BY_NAME : "";
     return prefix + peer.getIp() + ":" + (peer.getPort() - RaftOptions.ENGINE_PORT_OFFSET);
   }
 

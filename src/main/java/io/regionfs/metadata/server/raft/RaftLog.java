@@ -3,12 +3,12 @@ package io.regionfs.metadata.server.raft;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.base.threads.SystemEnvironment;
 import io.regionfs.metadata.server.log.LogFullException;
-import io.regionfs.metadata.server.log.ReplicaGroup;
-import io.regionfs.metadata.server.log.ReplicaGroup.Verified;
+import io.regionfs.metadata.server.log.MetaReplicaGroup;
+import io.regionfs.metadata.server.log.MetaReplicaGroup.Verified;
 import io.regionfs.metadata.server.log.ReplicatedLog;
 import io.regionfs.metadata.server.log.ReplicatedLog.Leadership;
 import io.regionfs.metadata.server.log.ReplicatedLog.NotLeading;
-import io.regionfs.metadata.state.Replica;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.proto.AdministrationReply;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Reply;
@@ -23,7 +23,7 @@ import java.util.function.LongSupplier;
  * The log of one or several replicas, on SOFAJRaft. If the engine fails, it is opened again from
  * the files on disk. Safe for use by many threads.
  */
-public final class RaftLog implements ReplicatedLog, ReplicaGroup {
+public final class RaftLog implements ReplicatedLog, MetaReplicaGroup {
   static {
     // The engine reads each chunk of a snapshot into a buffer that it enlarges, and copies, in
     // steps of this size. The default is 1 KiB. It reads the property once, with its first use.
@@ -35,15 +35,16 @@ public final class RaftLog implements ReplicatedLog, ReplicaGroup {
   private final LeaderTracker leaders;
   private final Appender appender;
   private final ReadBarriers barriers;
-  private final ReplicaMembership membership;
+  private final RaftMembership membership;
 
-  private RaftLog(RaftOptions options, Replica replica, LongSupplier freeBytes) {
+  private RaftLog(RaftOptions options, MetaReplicaState replicaState, LongSupplier freeBytes) {
     leaders = new LeaderTracker(options);
     appender = new Appender();
     barriers =
         new ReadBarriers(SystemEnvironment.ofProcess(), options.electionTimeout().multipliedBy(2));
-    supervisor = new EngineSupervisor(options, replica, leaders, appender, barriers, freeBytes);
-    membership = new ReplicaMembership(options, supervisor, leaders);
+    supervisor =
+        new EngineSupervisor(options, replicaState, leaders, appender, barriers, freeBytes);
+    membership = new RaftMembership(options, supervisor, leaders);
   }
 
   /**
@@ -51,22 +52,24 @@ public final class RaftLog implements ReplicatedLog, ReplicaGroup {
    * When this returns, the replica has the state of the last snapshot; later entries follow as soon
    * as a leader is known.
    *
-   * @param replica an empty replica; anybody may read it, but only this log changes it
+   * @param replicaState an empty replica; anybody may read it, but only this log changes it
    * @throws CorruptLogException if the files in the directory are damaged
    * @throws IOException if the directory or the port cannot be used
    */
   @MustBeClosed
-  public static RaftLog open(RaftOptions options, Replica replica) throws IOException {
-    return open(options, replica, leadership -> {});
+  public static RaftLog open(RaftOptions options, MetaReplicaState replicaState)
+      throws IOException {
+    return open(options, replicaState, leadership -> {});
   }
 
   /**
    * @param listener as for {@link #listen}; given here, it misses no change
    */
   @MustBeClosed
-  public static RaftLog open(RaftOptions options, Replica replica, Consumer<Leadership> listener)
+  public static RaftLog open(
+      RaftOptions options, MetaReplicaState replicaState, Consumer<Leadership> listener)
       throws IOException {
-    return open(options, replica, listener, () -> freeBytes(options));
+    return open(options, replicaState, listener, () -> freeBytes(options));
   }
 
   /**
@@ -82,9 +85,12 @@ public final class RaftLog implements ReplicatedLog, ReplicaGroup {
 
   @MustBeClosed
   static RaftLog open(
-      RaftOptions options, Replica replica, Consumer<Leadership> listener, LongSupplier freeBytes)
+      RaftOptions options,
+      MetaReplicaState replicaState,
+      Consumer<Leadership> listener,
+      LongSupplier freeBytes)
       throws IOException {
-    RaftLog log = new RaftLog(options, replica, freeBytes);
+    RaftLog log = new RaftLog(options, replicaState, freeBytes);
     log.listen(listener);
     try {
       log.supervisor.begin();

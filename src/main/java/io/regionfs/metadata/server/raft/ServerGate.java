@@ -6,7 +6,7 @@ import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.ByteToMessageDecoder;
 import io.regionfs.net.auth.ClientProof;
-import io.regionfs.net.auth.Refusal;
+import io.regionfs.net.auth.RefusalReason;
 import io.regionfs.net.auth.ServerProof;
 import io.regionfs.net.auth.tls.Encryption;
 import java.net.InetAddress;
@@ -67,7 +67,7 @@ final class ServerGate extends ByteToMessageDecoder {
     in.readBytes(message);
     ServerProof.Answer answer =
         first == Encryption.FIRST_BYTE
-            ? proof.refuse(client(context), Refusal.ENCRYPTED)
+            ? proof.refuse(client(context), RefusalReason.ENCRYPTED)
             : proof.answer(message, client(context));
     ServerProof.Admission admission = answer.admission();
     if (admission != null) {
@@ -91,7 +91,7 @@ final class ServerGate extends ByteToMessageDecoder {
   @Override
   public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
     if (cause.getCause() instanceof SSLException) {
-      proof.refuse(client(context), Refusal.WRONG_CERTIFICATE);
+      proof.refuse(client(context), RefusalReason.WRONG_CERTIFICATE);
     }
     context.close();
   }

@@ -6,7 +6,7 @@ import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotReader;
 import com.alipay.sofa.jraft.storage.snapshot.SnapshotWriter;
-import io.regionfs.metadata.state.Replica;
+import io.regionfs.metadata.state.MetaReplicaState;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
 import java.io.FileOutputStream;
@@ -38,16 +38,16 @@ final class Snapshots {
    */
   private static final RaftError FAILED = RaftError.ECANCELED;
 
-  private final Replica replica;
+  private final MetaReplicaState replicaState;
   private final DiskSpace space;
   private final ExecutorService writerThread;
   private volatile LatestSnapshot last = LatestSnapshot.NONE;
   private volatile @Nullable IOException unreadable;
   private volatile String trouble = "";
 
-  Snapshots(Replica replica, DiskSpace space, ExecutorService writerThread) {
+  Snapshots(MetaReplicaState replicaState, DiskSpace space, ExecutorService writerThread) {
     this.space = space;
-    this.replica = replica;
+    this.replicaState = replicaState;
     this.writerThread = writerThread;
   }
 
@@ -70,9 +70,9 @@ final class Snapshots {
   /** Takes a snapshot. Runs in the thread that applies commands. */
   void save(SnapshotWriter writer, Closure done) {
     long started = System.nanoTime();
-    Replica.Snapshot snapshot;
+    MetaReplicaState.Snapshot snapshot;
     try {
-      snapshot = replica.snapshot();
+      snapshot = replicaState.snapshot();
     } catch (RuntimeException e) {
       LOG.error("Could not take a snapshot", e);
       done.run(new Status(FAILED, "could not take a snapshot: %s", e));
@@ -87,7 +87,7 @@ final class Snapshots {
     }
   }
 
-  private Status write(Replica.Snapshot snapshot, SnapshotWriter writer, Duration pause) {
+  private Status write(MetaReplicaState.Snapshot snapshot, SnapshotWriter writer, Duration pause) {
     long started = System.nanoTime();
     Path file = Path.of(writer.getPath(), ChecksummedSnapshots.STATE);
     try (snapshot;
@@ -153,7 +153,7 @@ final class Snapshots {
 
   private void restore(Path state) throws IOException {
     try (InputStream in = new BufferedInputStream(Files.newInputStream(state), BUFFER_BYTES)) {
-      replica.restore(in);
+      replicaState.restore(in);
     } catch (NoSuchFileException e) {
       throw new CorruptLogException(state, "it is missing");
     } catch (IOException e) {

@@ -6,7 +6,7 @@ import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.ByteToMessageDecoder;
 import io.netty.handler.ssl.SslHandler;
-import io.regionfs.net.auth.Refusal;
+import io.regionfs.net.auth.RefusalReason;
 import io.regionfs.net.auth.ServerProof;
 import io.regionfs.net.auth.tls.Encryption;
 import java.io.IOException;
@@ -34,7 +34,7 @@ final class TlsServerGate extends ByteToMessageDecoder {
     }
     in.skipBytes(in.readableBytes());
     InetAddress client = ((InetSocketAddress) context.channel().remoteAddress()).getAddress();
-    byte[] refusal = proof.refuse(client, Refusal.PLAIN).message();
+    byte[] refusal = proof.refuse(client, RefusalReason.PLAIN).message();
     context.writeAndFlush(Unpooled.wrappedBuffer(refusal)).addListener(ChannelFutureListener.CLOSE);
   }
 }

@@ -2,8 +2,8 @@ package io.regionfs.metadata.server.term;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.HeapLimit;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.Trait;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.Trait;
 import io.regionfs.metadata.LockProtocol;
 import io.regionfs.metadata.server.log.ReplicatedLog;
 import io.regionfs.metadata.state.HeapNeeds;
@@ -39,7 +39,7 @@ public final class Admission {
   }
 
   /** Why the command is not taken; empty if it is. */
-  String refusal(Description command) {
+  String refusal(CommandDescription command) {
     String shortage = log.shortage();
     if (!shortage.isEmpty() && !mayUseReserve(command)) {
       return shortage;
@@ -65,7 +65,7 @@ public final class Admission {
   }
 
   /** Readers would use the reserve up. Their closes are deferred like their opens. */
-  private boolean mayUseReserve(Description command) {
+  private boolean mayUseReserve(CommandDescription command) {
     return DeferredOpens.covers(command.operation())
         ? DeferredOpens.closes(command.operation()).stream()
             .anyMatch(close -> !names.hasName(close.getInode()))

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
  * An event of a term that is due at most once at a time. An alarm that is not set costs nothing.
  */
 public final class Alarm {
-  private final Term term;
+  private final TermEventLoop term;
   private final Runnable event;
 
   /** Null: the alarm is not set. */
@@ -16,7 +16,7 @@ public final class Alarm {
 
   private long dueAt;
 
-  public Alarm(Term term, Runnable event) {
+  public Alarm(TermEventLoop term, Runnable event) {
     this.term = term;
     this.event = event;
   }

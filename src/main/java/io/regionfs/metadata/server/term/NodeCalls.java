@@ -23,7 +23,7 @@ public final class NodeCalls {
 
   private static final Logger LOG = LoggerFactory.getLogger(NodeCalls.class);
 
-  private final Term term;
+  private final TermEventLoop term;
   private final NodeClients clients;
 
   /**
@@ -37,7 +37,7 @@ public final class NodeCalls {
     Reply make() throws RpcException, InterruptedException;
   }
 
-  public NodeCalls(Term term, NodeClients clients) {
+  public NodeCalls(TermEventLoop term, NodeClients clients) {
     this.term = term;
     this.clients = clients;
   }

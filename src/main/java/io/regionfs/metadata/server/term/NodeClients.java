@@ -1,6 +1,6 @@
 package io.regionfs.metadata.server.term;
 
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.net.rpc.RpcClient;
 import io.regionfs.net.rpc.RpcException;
 import io.regionfs.net.rpc.RpcTransport;
@@ -34,7 +34,7 @@ public final class NodeClients implements AutoCloseable {
     if (closed) {
       throw new RpcException(RpcException.Outcome.NOT_SENT, "the service is closed");
     }
-    InetSocketAddress address = Messages.address(node.getRpcAddress());
+    InetSocketAddress address = ProtoConversions.address(node.getRpcAddress());
     transport.learn(address, node.getFurtherIpsList());
     RpcClient client =
         node.getReadOnly()
@@ -55,7 +55,7 @@ public final class NodeClients implements AutoCloseable {
 
   /** Uses a new connection: an old one to a host that has lost power would only be silent. */
   Reply ping(AddNode node, Duration deadline) throws RpcException, InterruptedException {
-    try (RpcClient client = transport.client(Messages.address(node.getRpcAddress()))) {
+    try (RpcClient client = transport.client(ProtoConversions.address(node.getRpcAddress()))) {
       return client.call(Request.newBuilder().setPing(Ping.getDefaultInstance()).build(), deadline);
     }
   }

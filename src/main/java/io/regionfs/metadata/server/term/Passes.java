@@ -26,7 +26,7 @@ public final class Passes {
     @Nullable Duration endPass(@Nullable Throwable failure);
   }
 
-  private final Term term;
+  private final TermEventLoop term;
   private final Work work;
   private final Alarm next;
 
@@ -39,7 +39,7 @@ public final class Passes {
   private boolean passing;
   private long notBefore;
 
-  public Passes(Term term, Work work) {
+  public Passes(TermEventLoop term, Work work) {
     this.term = term;
     this.work = work;
     this.next = new Alarm(term, this::begin);
@@ -72,7 +72,7 @@ public final class Passes {
       answering = asked;
       asked = null;
       var _ =
-          Term.attempt(() -> work.beginPass(answering != null))
+          TermEventLoop.attempt(() -> work.beginPass(answering != null))
               .whenComplete((done, failure) -> end(failure));
     }
   }

@@ -3,9 +3,9 @@ package io.regionfs.metadata.server.term;
 import io.regionfs.base.model.ChangeTimes;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Messages;
-import io.regionfs.metadata.Revision;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandRevision;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.VersionGate;
 import io.regionfs.metadata.server.log.LogFailureException;
 import io.regionfs.metadata.server.log.LogFullException;
@@ -38,7 +38,7 @@ public final class Proposals {
   private static final Logger LOG = LoggerFactory.getLogger(Proposals.class);
 
   private final ReplicatedLog log;
-  private final Term term;
+  private final TermEventLoop term;
   private final Admission admission;
   private final ServiceMetrics metrics;
 
@@ -57,7 +57,8 @@ public final class Proposals {
   /**
    * @param term the term in which this replica leads; it has applied all commands of earlier terms
    */
-  public Proposals(ReplicatedLog log, Term term, Admission admission, ServiceMetrics metrics) {
+  public Proposals(
+      ReplicatedLog log, TermEventLoop term, Admission admission, ServiceMetrics metrics) {
     this.admission = admission;
     this.metrics = metrics;
     this.log = log;
@@ -103,7 +104,7 @@ public final class Proposals {
     proposeUnanswered(operation, 0);
   }
 
-  /** The same by the rules of a {@link Revision}, as far as all replicas know them. */
+  /** The same by the rules of a {@link CommandRevision}, as far as all replicas know them. */
   @SuppressWarnings("FutureReturnValueIgnored") // logged
   public void proposeUnanswered(Operation operation, int revision) {
     propose(Command.newBuilder().setOperation(operation).setRevision(allowed(revision)))
@@ -130,7 +131,7 @@ public final class Proposals {
       Reply gated = FixedReplies.refusal(e.errno(), String.valueOf(e.getMessage()));
       return CompletableFuture.completedFuture(gated);
     }
-    String refusal = admission.refusal(Description.of(command.getOperation()));
+    String refusal = admission.refusal(CommandDescription.of(command.getOperation()));
     return refusal.isEmpty()
         ? sendAfterDeferred(command)
         : CompletableFuture.failedFuture(new LogFullException(refusal));
@@ -138,7 +139,7 @@ public final class Proposals {
 
   private CompletableFuture<Reply> sendAfterDeferred(Command.Builder command) {
     List<Open> opens = deferred.ifFewOpens();
-    if (!opens.isEmpty() && command.getRevision() >= Revision.CARRIES_OPENS) {
+    if (!opens.isEmpty() && command.getRevision() >= CommandRevision.CARRIES_OPENS) {
       CompletableFuture<Reply> outcome = send(command.clone().addAllOpens(opens));
       if (isTaken(outcome)) {
         deferred.clear();
@@ -167,13 +168,13 @@ public final class Proposals {
   private CompletableFuture<Reply> send(Command.Builder command) {
     long now = timeOfDay();
     lastStamp = ChangeTimes.after(lastStamp, now);
-    command.setStamp(Messages.time(lastStamp));
+    command.setStamp(ProtoConversions.time(lastStamp));
     if (command.getOperation().hasCreate()) {
       lastInode++;
       command.setNewInode(lastInode);
     }
     long step = now - term.now() - clockOffset;
-    if (command.getRevision() >= Revision.FOLLOWS_CLOCK
+    if (command.getRevision() >= CommandRevision.FOLLOWS_CLOCK
         && Math.abs(step) > ChangeTimes.MAX_SKEW_NANOS) {
       command.setClockStep(step);
     }
@@ -209,7 +210,7 @@ public final class Proposals {
   }
 
   private long timeOfDay() {
-    return Messages.nanos(Messages.time(term.timeOfDay()));
+    return ProtoConversions.nanos(ProtoConversions.time(term.timeOfDay()));
   }
 
   /**

@@ -5,9 +5,9 @@ import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
 import io.regionfs.base.threads.Environment;
-import io.regionfs.metadata.server.log.ReplicaGroup;
+import io.regionfs.metadata.server.log.MetaReplicaGroup;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.metadata.state.Namespace;
-import io.regionfs.metadata.state.Replica;
 import io.regionfs.metadata.state.records.Nodes;
 import io.regionfs.proto.AdministrationReply;
 import io.regionfs.proto.Membership.MembershipCase;
@@ -78,14 +78,16 @@ public final class ServiceMetrics {
   }
 
   /** Adds metrics of the replica's state, which do not depend on who leads. */
-  public static void observe(MeterRegistry registry, Replica replica) {
-    gauge(registry, "inodes", "Inodes", replica, r -> r.read(n -> (double) n.inodes().count()));
-    gauge(registry, "nodes", "Living nodes", replica, r -> r.read(ServiceMetrics::livingNodes));
+  public static void observe(MeterRegistry registry, MetaReplicaState replicaState) {
+    gauge(
+        registry, "inodes", "Inodes", replicaState, r -> r.read(n -> (double) n.inodes().count()));
+    gauge(
+        registry, "nodes", "Living nodes", replicaState, r -> r.read(ServiceMetrics::livingNodes));
     gauge(
         registry,
         "sessions",
         "Clients whose answers are kept",
-        replica,
+        replicaState,
         r -> r.read(n -> (double) n.clients().size()));
   }
 
@@ -94,7 +96,7 @@ public final class ServiceMetrics {
   }
 
   /** Adds metrics of the log. */
-  public static void observe(MeterRegistry registry, ReplicaGroup group) {
+  public static void observe(MeterRegistry registry, MetaReplicaGroup group) {
     statusGauge(registry, group, "log.applied", AdministrationReply::getAppliedIndex);
     statusGauge(registry, group, "log.last", AdministrationReply::getLastLogIndex);
     statusGauge(registry, group, "log.snapshot", AdministrationReply::getSnapshotIndex);
@@ -105,7 +107,7 @@ public final class ServiceMetrics {
 
   private static void statusGauge(
       MeterRegistry registry,
-      ReplicaGroup group,
+      MetaReplicaGroup group,
       String name,
       ToDoubleFunction<AdministrationReply> value) {
     gauge(registry, name, "As in status", group, g -> value.applyAsDouble(g.status()));

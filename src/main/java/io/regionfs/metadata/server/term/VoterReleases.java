@@ -1,9 +1,9 @@
 package io.regionfs.metadata.server.term;
 
 import io.regionfs.base.model.FsException;
-import io.regionfs.metadata.Messages;
 import io.regionfs.metadata.MetadataProtocol;
-import io.regionfs.metadata.server.log.ReplicaGroup;
+import io.regionfs.metadata.ProtoConversions;
+import io.regionfs.metadata.server.log.MetaReplicaGroup;
 import io.regionfs.net.rpc.RpcException;
 import io.regionfs.proto.Administration;
 import io.regionfs.proto.AdministrationReply;
@@ -29,15 +29,16 @@ public final class VoterReleases {
           .setAdministration(Administration.newBuilder().setStatus(Ping.getDefaultInstance()))
           .build();
 
-  private final Term term;
-  private final @Nullable ReplicaGroup group;
+  private final TermEventLoop term;
+  private final @Nullable MetaReplicaGroup group;
   private final @Nullable NodeClients clients;
 
   /**
    * @param group null: this is the only replica
    * @param clients null: no other process can be called
    */
-  public VoterReleases(Term term, @Nullable ReplicaGroup group, @Nullable NodeClients clients) {
+  public VoterReleases(
+      TermEventLoop term, @Nullable MetaReplicaGroup group, @Nullable NodeClients clients) {
     this.term = term;
     this.group = group;
     this.clients = clients;
@@ -45,7 +46,7 @@ public final class VoterReleases {
 
   /** By the numbers of the other voters. A release is empty if its replica has not told it. */
   public CompletableFuture<Map<Integer, OptionalInt>> ask() {
-    ReplicaGroup replicas = group;
+    MetaReplicaGroup replicas = group;
     return replicas == null
         ? CompletableFuture.completedFuture(Map.of())
         : term.offLoop(() -> askOthers(replicas.status()));
@@ -66,7 +67,7 @@ public final class VoterReleases {
       return OptionalInt.empty();
     }
     try {
-      InetSocketAddress address = Messages.replicaAddress(voter.getAddress());
+      InetSocketAddress address = ProtoConversions.replicaAddress(voter.getAddress());
       AdministrationReply status = clients.call(address, STATUS, DEADLINE).getAdministration();
       if (status.getId() == voter.getId()) {
         return OptionalInt.of(status.getRelease());

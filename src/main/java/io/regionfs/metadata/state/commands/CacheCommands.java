@@ -2,11 +2,12 @@ package io.regionfs.metadata.state.commands;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.base.model.Errno;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.CommandRevision;
 import io.regionfs.metadata.Metadata;
-import io.regionfs.metadata.Revision;
-import io.regionfs.metadata.state.commands.OldEntries.Ability;
+import io.regionfs.metadata.ProtoConversions;
+import io.regionfs.metadata.state.commands.OldLogReplay.Ability;
 import io.regionfs.metadata.state.records.CachedInodes;
+import io.regionfs.metadata.state.records.CommandTime;
 import io.regionfs.metadata.state.records.Directory;
 import io.regionfs.metadata.state.records.Entry;
 import io.regionfs.metadata.state.records.HiddenNames;
@@ -14,7 +15,6 @@ import io.regionfs.metadata.state.records.Inode;
 import io.regionfs.metadata.state.records.Inodes;
 import io.regionfs.metadata.state.records.Nodes;
 import io.regionfs.metadata.state.records.RefusedException;
-import io.regionfs.metadata.state.records.Stamp;
 import io.regionfs.metadata.state.records.Symlink;
 import io.regionfs.metadata.state.records.Xattrs;
 import io.regionfs.proto.CacheEntry;
@@ -53,15 +53,15 @@ public final class CacheCommands {
 
   private final Inodes inodes;
   private final Nodes nodes;
-  private final Supplier<OldEntries> old;
+  private final Supplier<OldLogReplay> old;
 
-  public CacheCommands(Inodes inodes, Nodes nodes, Supplier<OldEntries> old) {
+  public CacheCommands(Inodes inodes, Nodes nodes, Supplier<OldLogReplay> old) {
     this.inodes = inodes;
     this.nodes = nodes;
     this.old = old;
   }
 
-  public Reply change(ChangeCache change, LongSupplier newInode, Stamp now) {
+  public Reply change(ChangeCache change, LongSupplier newInode, CommandTime now) {
     Directory directory = inodes.directory(change.getDirectory());
     if (change.getBegin()) {
       begin(directory);
@@ -98,7 +98,7 @@ public final class CacheCommands {
     return Reply.newBuilder().setPage(directories).build();
   }
 
-  private void setRecord(Directory top, CacheRecord record, Stamp now) {
+  private void setRecord(Directory top, CacheRecord record, CommandTime now) {
     put(inodes, top, CachedInodes.CACHE, record.toByteString());
     top.changed(now); // so hosts look for replicas of files that are gone
   }
@@ -109,7 +109,7 @@ public final class CacheCommands {
     inodes.setXattrs(inode, before.with(name, value, 0, Integer.MAX_VALUE));
   }
 
-  private void addOptions(Directory top, CacheOptions more, Stamp now) {
+  private void addOptions(Directory top, CacheOptions more, CommandTime now) {
     if (nodes.hasOldMember()) {
       old.get().require(Ability.CACHE_OPTIONS);
     }
@@ -147,7 +147,7 @@ public final class CacheCommands {
   }
 
   /** Makes an ordinary directory, in which the files of programs stay. */
-  private void end(Directory directory, int gainedBits, Stamp now) {
+  private void end(Directory directory, int gainedBits, CommandTime now) {
     checkNoImported(directory);
     Xattrs kept = Objects.requireNonNull(directory.xattrs).without(ORIGIN);
     inodes.setXattrs(
@@ -164,7 +164,11 @@ public final class CacheCommands {
 
   /** Returns the imported inode that has the name afterwards. */
   private @Nullable Inode apply(
-      Directory parent, OriginRecord place, CacheEntry wanted, LongSupplier newInode, Stamp now) {
+      Directory parent,
+      OriginRecord place,
+      CacheEntry wanted,
+      LongSupplier newInode,
+      CommandTime now) {
     Inodes.checkName(wanted.getName());
     Entry entry = parent.find(wanted.getName());
     Inode present = entry == null ? null : inodes.of(entry);
@@ -206,7 +210,7 @@ public final class CacheCommands {
     parent.links += made instanceof Directory ? 1 : 0;
     if (present != null) {
       var _ = inodes.unlinked(present, parent, now);
-      if (!present.isDead() && now.revision() >= Revision.COPIES_UP_IN_PLACE) {
+      if (!present.isDead() && now.revision() >= CommandRevision.COPIES_UP_IN_PLACE) {
         var superseded = CachedInodes.placeOf(present).toBuilder().setSuperseded(true);
         put(inodes, present, ORIGIN, superseded.build().toByteString());
       }
@@ -216,7 +220,11 @@ public final class CacheCommands {
 
   /** Adds an inode without its name. */
   private Inode make(
-      Directory parent, OriginRecord place, CacheEntry wanted, LongSupplier newInode, Stamp now) {
+      Directory parent,
+      OriginRecord place,
+      CacheEntry wanted,
+      LongSupplier newInode,
+      CommandTime now) {
     Create create =
         Create.newBuilder()
             .setType(wanted.getType())
@@ -242,9 +250,9 @@ public final class CacheCommands {
     return inode;
   }
 
-  private static int modeOf(CacheEntry wanted, Stamp now) {
+  private static int modeOf(CacheEntry wanted, CommandTime now) {
     return wanted.getMode()
-        & (now.revision() >= Revision.CACHES_KEEP_IDENTITY ? PERMISSIONS : READ_AND_EXECUTE);
+        & (now.revision() >= CommandRevision.CACHES_KEEP_IDENTITY ? PERMISSIONS : READ_AND_EXECUTE);
   }
 
   /**
@@ -252,7 +260,7 @@ public final class CacheCommands {
    * differ.
    */
   private static OriginRecord placeOf(
-      OriginRecord parent, CacheEntry wanted, @Nullable Inode replaced, Stamp now) {
+      OriginRecord parent, CacheEntry wanted, @Nullable Inode replaced, CommandTime now) {
     ByteString path =
         parent.getPath().isEmpty() ? parent.getPath() : parent.getPath().concat(SLASH);
     OriginRecord.Builder place =
@@ -261,8 +269,8 @@ public final class CacheCommands {
             .setClosed(wanted.getClosed())
             .setHoleBytes(wanted.getHoleBytes())
             .setIdentity(wanted.getIdentity());
-    place.setShowsOriginTime(now.revision() >= Revision.CACHES_SHOW_ORIGIN_TIMES);
-    if (now.revision() >= Revision.CACHES_KEEP_IDENTITY
+    place.setShowsOriginTime(now.revision() >= CommandRevision.CACHES_SHOW_ORIGIN_TIMES);
+    if (now.revision() >= CommandRevision.CACHES_KEEP_IDENTITY
         && wanted.getType() == FileType.FILE_TYPE_FILE
         && replaced != null
         && replaced.type() == FileType.FILE_TYPE_FILE) {
@@ -278,12 +286,12 @@ public final class CacheCommands {
   /** Compares the times that {@link io.regionfs.base.model.Attributes#shownCtime} takes. */
   private static boolean hasLaterTime(CacheEntry wanted, Inode replaced) {
     return wanted.getIdentity() == 0
-        ? Messages.nanos(wanted.getMtime()) > replaced.mtime()
-        : Messages.nanos(wanted.getCtime()) > replaced.btime();
+        ? ProtoConversions.nanos(wanted.getMtime()) > replaced.mtime()
+        : ProtoConversions.nanos(wanted.getCtime()) > replaced.btime();
   }
 
   /** What a program has set stays: the rights for good, the time until the origin's changes. */
-  private void follow(Directory directory, CacheEntry wanted, Stamp now) {
+  private void follow(Directory directory, CacheEntry wanted, CommandTime now) {
     inodes.touch(directory);
     OriginRecord place = CachedInodes.placeOf(directory);
     boolean hasOwnRights = inodes.hiddenNames().has(directory.id, HiddenNames.OWN_RIGHTS);
@@ -295,9 +303,9 @@ public final class CacheCommands {
       directory.gid = wanted.getGid();
       directory.setMode(modeOf(wanted, now));
     }
-    if (now.revision() < Revision.CHANGES_CACHES
+    if (now.revision() < CommandRevision.CHANGES_CACHES
         || !CachedInodes.isInWritableCache(inodes, directory)
-        || directory.btime() != Messages.nanos(wanted.getCtime())) {
+        || directory.btime() != ProtoConversions.nanos(wanted.getCtime())) {
       directory.followOrigin(wanted);
     }
     if (place.getClosed() != wanted.getClosed() && CachedInodes.isImported(directory)) {

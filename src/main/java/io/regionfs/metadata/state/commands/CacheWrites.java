@@ -2,20 +2,20 @@ package io.regionfs.metadata.state.commands;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.base.model.Errno;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.ChangedName;
-import io.regionfs.metadata.Description.Trait;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.ChangedName;
+import io.regionfs.metadata.CommandDescription.Trait;
+import io.regionfs.metadata.CommandRevision;
 import io.regionfs.metadata.Metadata;
-import io.regionfs.metadata.Revision;
 import io.regionfs.metadata.state.records.Acl;
 import io.regionfs.metadata.state.records.CachedInodes;
+import io.regionfs.metadata.state.records.CommandTime;
 import io.regionfs.metadata.state.records.Directory;
 import io.regionfs.metadata.state.records.Entry;
 import io.regionfs.metadata.state.records.HiddenNames;
 import io.regionfs.metadata.state.records.Inode;
 import io.regionfs.metadata.state.records.Inodes;
 import io.regionfs.metadata.state.records.RefusedException;
-import io.regionfs.metadata.state.records.Stamp;
 import io.regionfs.proto.CacheEntry;
 import io.regionfs.proto.ChangeCache;
 import io.regionfs.proto.FileType;
@@ -49,12 +49,12 @@ public final class CacheWrites {
    * EROFS or EXDEV if a cache refuses the command. Its top directory can be renamed. To create an
    * existing name is EEXIST, as on a read-only mount. Changes nothing.
    */
-  public @Nullable Hiding check(Operation operation, Stamp now) {
+  public @Nullable Hiding check(Operation operation, CommandTime now) {
     if (inodes.caches().isEmpty()) {
       return null;
     }
-    Description command = Description.of(operation);
-    boolean inPlace = now.revision() >= Revision.COPIES_UP_IN_PLACE;
+    CommandDescription command = CommandDescription.of(operation);
+    boolean inPlace = now.revision() >= CommandRevision.COPIES_UP_IN_PLACE;
     if (!command.is(Trait.WRITES)
         || (inPlace
             && operation.hasChangeLayout()) // ends an attempt to copy, also in a removed cache
@@ -70,7 +70,7 @@ public final class CacheWrites {
       }
     }
     Inode subject = inodes.find(command.subject());
-    boolean allowed = now.revision() >= Revision.CHANGES_CACHES;
+    boolean allowed = now.revision() >= CommandRevision.CHANGES_CACHES;
     if (!CachedInodes.isCached(subject)) {
       return checkNames(command, allowed);
     }
@@ -102,7 +102,7 @@ public final class CacheWrites {
   }
 
   /** Removes imported files and symlinks, as a command for each of them would. */
-  public Reply hide(ChangeCache change, Stamp now) {
+  public Reply hide(ChangeCache change, CommandTime now) {
     Directory directory = inodes.directory(change.getDirectory());
     if (!CachedInodes.isCached(directory) || !CachedInodes.isInWritableCache(inodes, directory)) {
       throw readOnly();
@@ -124,7 +124,7 @@ public final class CacheWrites {
     return FixedReplies.DONE;
   }
 
-  private @Nullable Hiding checkNames(Description command, boolean allowed) {
+  private @Nullable Hiding checkNames(CommandDescription command, boolean allowed) {
     Hiding hiding = null;
     for (ChangedName name : command.names()) {
       Entry entry = inodes.entry(name);
@@ -144,7 +144,7 @@ public final class CacheWrites {
     return hiding;
   }
 
-  private static boolean moves(Description command, ChangedName name) {
+  private static boolean moves(CommandDescription command, ChangedName name) {
     Operation operation = command.operation();
     return operation.hasRename()
         && (name.equals(command.source()) || operation.getRename().getFlags() == Renames.EXCHANGE);

@@ -3,9 +3,10 @@ package io.regionfs.metadata.state.commands;
 import com.google.protobuf.ByteString;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.Layout;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.state.records.Acl;
 import io.regionfs.metadata.state.records.CachedInodes;
+import io.regionfs.metadata.state.records.CommandTime;
 import io.regionfs.metadata.state.records.Directory;
 import io.regionfs.metadata.state.records.Entry;
 import io.regionfs.metadata.state.records.FileAllowance;
@@ -15,7 +16,6 @@ import io.regionfs.metadata.state.records.PlacementXattrs;
 import io.regionfs.metadata.state.records.Quota.Use;
 import io.regionfs.metadata.state.records.Quotas;
 import io.regionfs.metadata.state.records.RefusedException;
-import io.regionfs.metadata.state.records.Stamp;
 import io.regionfs.metadata.state.records.Xattrs;
 import io.regionfs.proto.CopiedBytes;
 import io.regionfs.proto.CopyUp;
@@ -40,13 +40,13 @@ public final class CopyUpCommand {
     this.layouts = layouts;
   }
 
-  public Reply apply(CopyUp command, Stamp now) {
+  public Reply apply(CopyUp command, CommandTime now) {
     return command.hasBytes()
         ? copyFile(layouts.file(command.getOriginal()), command.getBytes(), now)
         : changeName(inodes.get(command.getOriginal()), command.getCopy(), now);
   }
 
-  private Reply copyFile(Inode file, CopiedBytes bytes, Stamp now) {
+  private Reply copyFile(Inode file, CopiedBytes bytes, CommandTime now) {
     if (!CachedInodes.isCached(file)) {
       return bytes.hasLayout()
           ? LayoutCommands.stale(file, bytes.getLayout().getVersion())
@@ -67,7 +67,7 @@ public final class CopyUpCommand {
       layouts.raiseVersion(file);
       return FixedReplies.attributes(file);
     }
-    Layout filled = Messages.layout(bytes.getLayout());
+    Layout filled = ProtoConversions.layout(bytes.getLayout());
     if (filled.version() != file.layout().version()) {
       return LayoutCommands.stale(file, filled.version());
     }
@@ -80,7 +80,7 @@ public final class CopyUpCommand {
     return FixedReplies.attributes(file);
   }
 
-  private void takeBytes(Inode file, CopiedBytes bytes, Stamp now) {
+  private void takeBytes(Inode file, CopiedBytes bytes, CommandTime now) {
     inodes.quotas().allow(file, FileAllowance.of(bytes.getAllocatedBytes(), false));
     file.takeCopy(bytes.getSize(), bytes.getAllocatedBytes(), now);
     inodes.quotas().settled(file, bytes.getAllocatedBytes());
@@ -101,7 +101,7 @@ public final class CopyUpCommand {
   /**
    * @param copy 0 for a link. Release 0.10.0 copies a file into another inode
    */
-  private Reply changeName(Inode original, long copy, Stamp now) {
+  private Reply changeName(Inode original, long copy, CommandTime now) {
     Directory parent = original.namedIn;
     Entry entry = original.name;
     if (!CachedInodes.isImported(original) || parent == null || entry == null) {
@@ -122,7 +122,7 @@ public final class CopyUpCommand {
   }
 
   /** The copy loses what it has inherited from its directory as a new file. */
-  private void replace(Inode original, Inode copy, Directory parent, Entry entry, Stamp now) {
+  private void replace(Inode original, Inode copy, Directory parent, Entry entry, CommandTime now) {
     if (!copy.isLinkable()) {
       throw new RefusedException(Errno.EINVAL, "the copy has had a name");
     }

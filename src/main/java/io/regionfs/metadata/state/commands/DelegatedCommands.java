@@ -2,10 +2,10 @@ package io.regionfs.metadata.state.commands;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.InodeId;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.ChangedName;
-import io.regionfs.metadata.Description.Trait;
-import io.regionfs.metadata.Revision;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.ChangedName;
+import io.regionfs.metadata.CommandDescription.Trait;
+import io.regionfs.metadata.CommandRevision;
 import io.regionfs.metadata.state.records.CachedInodes;
 import io.regionfs.metadata.state.records.Delegations;
 import io.regionfs.metadata.state.records.Directory;
@@ -50,7 +50,7 @@ public final class DelegatedCommands {
 
   private final Inodes inodes;
   private final Delegations delegations;
-  private final Supplier<OldEntries> old;
+  private final Supplier<OldLogReplay> old;
   private final Runner runner;
 
   /** Applies one command of a node by the rules of a revision. */
@@ -59,7 +59,7 @@ public final class DelegatedCommands {
     Reply apply(Command command, int revision);
   }
 
-  public DelegatedCommands(Inodes inodes, Runner runner, Supplier<OldEntries> old) {
+  public DelegatedCommands(Inodes inodes, Runner runner, Supplier<OldLogReplay> old) {
     this.inodes = inodes;
     this.delegations = inodes.delegations();
     this.old = old;
@@ -128,7 +128,7 @@ public final class DelegatedCommands {
     if (!holder.isPartlyFreed()) {
       return command;
     }
-    Description late = Description.of(operation);
+    CommandDescription late = CommandDescription.of(operation);
     LongPredicate freed = id -> delegations.holder(id) != node && inodes.find(id) != null;
     if (Stream.concat(Footprint.of(inodes, late).stream(), Footprint.between(inodes, late).stream())
             .noneMatch(freed::test)
@@ -266,7 +266,7 @@ public final class DelegatedCommands {
     }
     for (long id : delegations.of(node).filter(delegations::isHeldSingly).toArray()) {
       Inode file = inodes.get(id);
-      boolean seemsEmpty = file.shownSize() == 0 && revision >= Revision.DOUBTS_EMPTY_FILES;
+      boolean seemsEmpty = file.shownSize() == 0 && revision >= CommandRevision.DOUBTS_EMPTY_FILES;
       if (file.home() != 0 && (file.home() != node || seemsEmpty) && !Seals.isSealed(file)) {
         inodes.touch(file);
         file.setAtHome(true);
@@ -289,7 +289,7 @@ public final class DelegatedCommands {
    * it moves to them, or from a file handle.
    */
   private static boolean isDelegatedWhenMade(Operation operation, int revision) {
-    return revision >= Revision.DELEGATES_NEW_FILES
+    return revision >= CommandRevision.DELEGATES_NEW_FILES
         ? operation.hasCreate()
         : operation.getCreate().getType() == FileType.FILE_TYPE_DIRECTORY;
   }
@@ -297,7 +297,7 @@ public final class DelegatedCommands {
   /**
    * The delegated inodes that have to be returned before this command can be applied; usually none.
    */
-  public List<Long> heldFor(Description command) {
+  public List<Long> heldFor(CommandDescription command) {
     long locked = command.is(Trait.LOCKS) ? command.subject() : 0;
     if (inodes.lockRights().holder(locked) != 0) {
       return List.of(LockRights.key(locked));
@@ -335,14 +335,15 @@ public final class DelegatedCommands {
     return List.copyOf(held);
   }
 
-  private List<Long> neededToSalvage(Description command) {
+  private List<Long> neededToSalvage(CommandDescription command) {
     Salvage salvage = command.operation().getSalvage();
     long root = InodeId.ROOT.value();
     Entry found = inodes.entry(new ChangedName(root, SalvageCommand.directoryOf(salvage)));
     List<Long> needed = new ArrayList<>(found == null ? List.of(root) : List.of(root, found.inode));
     needed.addAll(command.inodes());
     for (var change : salvage.getChangesList()) {
-      needed.addAll(Footprint.of(inodes, Description.of(change.getCommand().getOperation())));
+      needed.addAll(
+          Footprint.of(inodes, CommandDescription.of(change.getCommand().getOperation())));
     }
     return needed;
   }

@@ -1,12 +1,12 @@
 package io.regionfs.metadata.state.commands;
 
+import io.regionfs.metadata.state.records.CommandTime;
 import io.regionfs.metadata.state.records.Directory;
 import io.regionfs.metadata.state.records.Entry;
 import io.regionfs.metadata.state.records.EvictionRule;
 import io.regionfs.metadata.state.records.Exports.Place;
 import io.regionfs.metadata.state.records.Inode;
 import io.regionfs.metadata.state.records.Inodes;
-import io.regionfs.metadata.state.records.Stamp;
 import io.regionfs.proto.Evict;
 import io.regionfs.proto.EvictReason;
 import io.regionfs.proto.InodeList;
@@ -41,7 +41,7 @@ public final class EvictCommand {
     this.now = now;
   }
 
-  public static Reply run(Inodes inodes, Evict evict, Stamp now) {
+  public static Reply run(Inodes inodes, Evict evict, CommandTime now) {
     EvictCommand command = new EvictCommand(inodes, evict.getReason(), now.nanos());
     InodeList.Builder evicted = InodeList.newBuilder();
     for (Victim victim : evict.getVictimsList()) {

@@ -1,6 +1,7 @@
 package io.regionfs.metadata.state.commands;
 
 import io.regionfs.base.model.Errno;
+import io.regionfs.metadata.state.records.CommandTime;
 import io.regionfs.metadata.state.records.Directory;
 import io.regionfs.metadata.state.records.Exports.Exported;
 import io.regionfs.metadata.state.records.Exports.Place;
@@ -9,7 +10,6 @@ import io.regionfs.metadata.state.records.Inodes;
 import io.regionfs.metadata.state.records.MutationListener;
 import io.regionfs.metadata.state.records.Nodes;
 import io.regionfs.metadata.state.records.RefusedException;
-import io.regionfs.metadata.state.records.Stamp;
 import io.regionfs.proto.ExportFile;
 import io.regionfs.proto.ExportList;
 import io.regionfs.proto.FileType;
@@ -69,7 +69,7 @@ public final class ExportCommands {
   /**
    * Ends a file, if it is exported. Names in delegated directories stay until it is ended again.
    */
-  public Reply end(long id, Stamp now) {
+  public Reply end(long id, CommandTime now) {
     Exported exported = inodes.exports().find(id);
     Inode inode = inodes.find(id);
     if (exported == null || inode == null || (exported.isEnded() && inode.links == 0)) {
@@ -94,7 +94,7 @@ public final class ExportCommands {
   }
 
   /** Ends all exported files of a home that is gone. */
-  public void endAll(int home, Stamp now) {
+  public void endAll(int home, CommandTime now) {
     for (Exported exported : inodes.exports().at(home, 0, Integer.MAX_VALUE)) {
       var _ = end(exported.inode(), now);
     }

@@ -1,11 +1,11 @@
 package io.regionfs.metadata.state.commands;
 
 import io.regionfs.base.model.Errno;
-import io.regionfs.metadata.Revision;
+import io.regionfs.metadata.CommandRevision;
 import io.regionfs.metadata.state.records.Entry;
 import io.regionfs.metadata.state.records.Inode;
 import io.regionfs.metadata.state.records.RefusedException;
-import io.regionfs.net.rpc.Refusal;
+import io.regionfs.net.rpc.ErrorReplies;
 import io.regionfs.proto.DirectoryPage;
 import io.regionfs.proto.Removal;
 import io.regionfs.proto.Reply;
@@ -22,7 +22,7 @@ public final class FixedReplies {
   private FixedReplies() {}
 
   public static Reply refusal(Errno errno, String detail) {
-    return Refusal.of(errno, detail);
+    return ErrorReplies.of(errno, detail);
   }
 
   /** The command waits until these inodes are returned by the nodes that have them. */
@@ -64,7 +64,8 @@ public final class FixedReplies {
 
   /** Replies are kept in the state, so they have to equal those of an older replica. */
   public static Reply asOf(int revision, Reply reply) {
-    if (revision >= Revision.NAMES_FREED_PARTS || !(reply.hasRemoval() || reply.hasRemovals())) {
+    if (revision >= CommandRevision.NAMES_FREED_PARTS
+        || !(reply.hasRemoval() || reply.hasRemovals())) {
       return reply;
     }
     Reply.Builder old = reply.toBuilder();

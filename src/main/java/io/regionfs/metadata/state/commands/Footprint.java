@@ -1,7 +1,7 @@
 package io.regionfs.metadata.state.commands;
 
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.ChangedName;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.ChangedName;
 import io.regionfs.metadata.state.records.Directory;
 import io.regionfs.metadata.state.records.Entry;
 import io.regionfs.metadata.state.records.Inode;
@@ -37,7 +37,7 @@ public final class Footprint {
   }
 
   /** All but those {@link #between} two directories. */
-  public static List<Long> of(Inodes inodes, Description command) {
+  public static List<Long> of(Inodes inodes, CommandDescription command) {
     if (command.source() == null) {
       return command.inodes();
     }
@@ -53,7 +53,7 @@ public final class Footprint {
   }
 
   /** The existing inode to which a command gives a name; null if there is none. */
-  public static @Nullable Inode moved(Inodes inodes, Description command) {
+  public static @Nullable Inode moved(Inodes inodes, CommandDescription command) {
     ChangedName source = command.source();
     if (command.target() == null) {
       return null;
@@ -62,7 +62,7 @@ public final class Footprint {
   }
 
   /** The directories that have the names of a rename between two directories. */
-  public static List<Long> movedDirectories(Inodes inodes, Description command) {
+  public static List<Long> movedDirectories(Inodes inodes, CommandDescription command) {
     if (!command.crossesDirectories()) {
       return List.of();
     }
@@ -80,7 +80,7 @@ public final class Footprint {
    * If a directory moves: the ways up from its old and its new parent, until they meet. They show
    * that it does not move below itself, as long as nobody else moves one of these.
    */
-  public static List<Long> between(Inodes inodes, Description command) {
+  public static List<Long> between(Inodes inodes, CommandDescription command) {
     if (movedDirectories(inodes, command).isEmpty()) {
       return List.of();
     }

@@ -4,13 +4,13 @@ import com.google.protobuf.ByteString;
 import io.regionfs.base.model.Errno;
 import io.regionfs.metadata.Metadata;
 import io.regionfs.metadata.state.records.Acl;
+import io.regionfs.metadata.state.records.CommandTime;
 import io.regionfs.metadata.state.records.Directory;
 import io.regionfs.metadata.state.records.Inode;
 import io.regionfs.metadata.state.records.Inodes;
 import io.regionfs.metadata.state.records.PlacementXattrs;
 import io.regionfs.metadata.state.records.RefusedException;
 import io.regionfs.metadata.state.records.Seals;
-import io.regionfs.metadata.state.records.Stamp;
 import io.regionfs.metadata.state.records.StoredLayouts;
 import io.regionfs.metadata.state.records.Xattrs;
 import io.regionfs.proto.Create;
@@ -42,7 +42,7 @@ public final class InodeCommands {
     this.inodes = inodes;
   }
 
-  public Reply setAttributes(SetAttributes change, Stamp now) {
+  public Reply setAttributes(SetAttributes change, CommandTime now) {
     Inode inode = inodes.get(change.getInode());
     if (change.hasUid() && change.getUid() != inode.uid) {
       inodes.quotas().checkOwner(inode, change.getUid());
@@ -84,7 +84,7 @@ public final class InodeCommands {
     return set.getLarge() ? Xattrs.MAX_TOTAL_BYTES : Xattrs.FIRST_MAX_TOTAL_BYTES;
   }
 
-  public Reply setXattr(SetXattr set, Stamp now) {
+  public Reply setXattr(SetXattr set, CommandTime now) {
     Inode inode = inodes.get(set.getInode());
     if (Acl.isName(set.getName())) {
       return setAcl(inode, set, now);
@@ -99,14 +99,14 @@ public final class InodeCommands {
     return FixedReplies.DONE;
   }
 
-  private Reply seal(Inode inode, Stamp now) {
+  private Reply seal(Inode inode, CommandTime now) {
     seals.seal(inode);
     inodes.touch(inode);
     inode.changed(now);
     return FixedReplies.DONE;
   }
 
-  private Reply setAcl(Inode inode, SetXattr set, Stamp now) {
+  private Reply setAcl(Inode inode, SetXattr set, CommandTime now) {
     checkHasAcl(inode);
     Acl acl = Acl.parse(set.getValue());
     if (set.getName().equals(Acl.DEFAULT)) {
@@ -143,7 +143,7 @@ public final class InodeCommands {
   }
 
   /** As in Linux, removing an ACL that does not exist is no error, and the mode stays. */
-  public Reply removeXattr(RemoveXattr remove, Stamp now) {
+  public Reply removeXattr(RemoveXattr remove, CommandTime now) {
     Inode inode = inodes.get(remove.getInode());
     if (remove.getName().equals(Seals.NAME)) {
       Seals.checkRemovable(inode);

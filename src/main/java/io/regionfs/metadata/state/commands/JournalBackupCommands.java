@@ -1,6 +1,6 @@
 package io.regionfs.metadata.state.commands;
 
-import io.regionfs.metadata.state.commands.OldEntries.Ability;
+import io.regionfs.metadata.state.commands.OldLogReplay.Ability;
 import io.regionfs.metadata.state.records.Delegations;
 import io.regionfs.metadata.state.records.Inode;
 import io.regionfs.metadata.state.records.Inodes;
@@ -23,7 +23,7 @@ public final class JournalBackupCommands {
   private final Inodes inodes;
   private final Delegations delegations;
   private final Nodes nodes;
-  private final Supplier<OldEntries> old;
+  private final Supplier<OldLogReplay> old;
   private final Sessions sessions;
   private final DelegatedCommands commands;
 
@@ -32,7 +32,7 @@ public final class JournalBackupCommands {
       Nodes nodes,
       Sessions sessions,
       DelegatedCommands commands,
-      Supplier<OldEntries> old) {
+      Supplier<OldLogReplay> old) {
     this.delegations = inodes.delegations();
     this.inodes = inodes;
     this.nodes = nodes;

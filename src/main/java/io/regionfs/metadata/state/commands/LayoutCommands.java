@@ -6,8 +6,8 @@ import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.ReplicaSet;
 import io.regionfs.base.model.ReplicaSet.Role;
 import io.regionfs.metadata.FileLayouts;
-import io.regionfs.metadata.Messages;
-import io.regionfs.metadata.state.commands.OldEntries.Ability;
+import io.regionfs.metadata.ProtoConversions;
+import io.regionfs.metadata.state.commands.OldLogReplay.Ability;
 import io.regionfs.metadata.state.records.CachedInodes;
 import io.regionfs.metadata.state.records.Inode;
 import io.regionfs.metadata.state.records.Inodes;
@@ -45,9 +45,9 @@ import java.util.function.Supplier;
 public final class LayoutCommands {
   private final Inodes inodes;
   private final Nodes nodes;
-  private final Supplier<OldEntries> old;
+  private final Supplier<OldLogReplay> old;
 
-  public LayoutCommands(Inodes inodes, Nodes nodes, Supplier<OldEntries> old) {
+  public LayoutCommands(Inodes inodes, Nodes nodes, Supplier<OldLogReplay> old) {
     this.inodes = inodes;
     this.nodes = nodes;
     this.old = old;
@@ -63,7 +63,7 @@ public final class LayoutCommands {
           ? FileLayouts.unversioned(create.getHome(), List.of(), 0, List.of(), 1)
           : old.get().stripesOf(create);
     }
-    Layout asked = Messages.layout(create.getLayout()).withVersion(1);
+    Layout asked = ProtoConversions.layout(create.getLayout()).withVersion(1);
     LayoutShape.check(asked);
     if (asked.home().value() != create.getHome()) {
       throw new RefusedException(Errno.EINVAL, "the layout does not begin with the home");
@@ -125,7 +125,7 @@ public final class LayoutCommands {
   public Reply change(ChangeLayout change) {
     Inode file = file(change.getInode());
     Layout before = file.layout();
-    Layout next = Messages.layout(change.getLayout()).withWanted(before.wanted());
+    Layout next = ProtoConversions.layout(change.getLayout()).withWanted(before.wanted());
     if (next.version() != before.version()) {
       return stale(file, next.version());
     }
@@ -161,9 +161,10 @@ public final class LayoutCommands {
 
   /** The refusal of a change that has expected another version. */
   static Reply stale(Inode file, long expected) {
-    String detail = "the file's layout has version " + file.layout().version() + ", not " + expected;
+    String detail =
+        "the file's layout has version " + file.layout().version() + ", not " + expected;
     return FixedReplies.refusal(Errno.ESTALE, detail).toBuilder()
-        .setCurrentLayout(Messages.layout(file.layout()))
+        .setCurrentLayout(ProtoConversions.layout(file.layout()))
         .build();
   }
 

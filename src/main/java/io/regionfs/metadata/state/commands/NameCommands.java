@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.Layout;
 import io.regionfs.metadata.Metadata;
+import io.regionfs.metadata.state.records.CommandTime;
 import io.regionfs.metadata.state.records.Device;
 import io.regionfs.metadata.state.records.Directory;
 import io.regionfs.metadata.state.records.Entry;
@@ -14,7 +15,6 @@ import io.regionfs.metadata.state.records.Nodes;
 import io.regionfs.metadata.state.records.PlacementXattrs;
 import io.regionfs.metadata.state.records.RefusedException;
 import io.regionfs.metadata.state.records.Seals;
-import io.regionfs.metadata.state.records.Stamp;
 import io.regionfs.metadata.state.records.Symlink;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.FileType;
@@ -58,7 +58,7 @@ public final class NameCommands {
   /**
    * @param newInode gives the number of the new inode, once it is sure that there will be one
    */
-  public Reply create(Create create, LongSupplier newInode, Stamp now) {
+  public Reply create(Create create, LongSupplier newInode, CommandTime now) {
     Directory parent =
         create.getUnnamed()
             ? inodes.directory(create.getParent())
@@ -198,7 +198,7 @@ public final class NameCommands {
     };
   }
 
-  public Reply link(Link link, Stamp now) {
+  public Reply link(Link link, CommandTime now) {
     Inode inode = inodes.get(link.getInode());
     if (inode.isDirectory()) {
       throw new RefusedException(Errno.EPERM, "a hard link to a directory");
@@ -220,7 +220,7 @@ public final class NameCommands {
     return FixedReplies.attributes(inode);
   }
 
-  public Reply remove(Remove remove, Stamp now) {
+  public Reply remove(Remove remove, CommandTime now) {
     Inodes.checkName(remove.getName());
     Directory parent = inodes.directory(remove.getParent());
     Entry entry = parent.find(remove.getName());

@@ -1,12 +1,12 @@
 package io.regionfs.metadata.state.commands;
 
 import io.regionfs.base.model.Errno;
+import io.regionfs.metadata.state.records.CommandTime;
 import io.regionfs.metadata.state.records.Directory;
 import io.regionfs.metadata.state.records.Entry;
 import io.regionfs.metadata.state.records.Inode;
 import io.regionfs.metadata.state.records.Inodes;
 import io.regionfs.metadata.state.records.RefusedException;
-import io.regionfs.metadata.state.records.Stamp;
 import io.regionfs.proto.Rename;
 import io.regionfs.proto.Reply;
 
@@ -26,7 +26,7 @@ public final class Renames {
   /** A name before the command changes it. */
   private record Place(Directory directory, Entry entry, Inode inode) {}
 
-  public Reply rename(Rename rename, Stamp now) {
+  public Reply rename(Rename rename, CommandTime now) {
     int flags = rename.getFlags();
     if ((flags & ~(NOREPLACE | EXCHANGE)) != 0 || flags == (NOREPLACE | EXCHANGE)) {
       throw new RefusedException(Errno.EINVAL, "rename flags " + flags);
@@ -79,7 +79,7 @@ public final class Renames {
    * Removes the inode's old name. If it is a directory, its ".." refers to the new parent
    * afterwards.
    */
-  private void move(Place source, Directory to, Stamp now) {
+  private void move(Place source, Directory to, CommandTime now) {
     inodes.strike(source.directory, source.entry);
     inodes.touch(to);
     inodes.touch(source.inode);
@@ -98,7 +98,7 @@ public final class Renames {
   }
 
   /** Replaces an existing name. Its entry keeps its cookie and refers to the moved inode. */
-  private Reply replace(Place source, Place target, int flags, Stamp now) {
+  private Reply replace(Place source, Place target, int flags, CommandTime now) {
     if (flags == NOREPLACE) {
       throw new RefusedException(Errno.EEXIST, "the new name exists");
     }
@@ -112,7 +112,7 @@ public final class Renames {
     return FixedReplies.removal(inodes.unlinked(target.inode, target.directory, now));
   }
 
-  private Reply exchange(Place source, Place target, Stamp now) {
+  private Reply exchange(Place source, Place target, CommandTime now) {
     checkNotBelowItself(target.inode, source.directory);
     if (source.inode.id == target.inode.id) {
       return FixedReplies.NOTHING_REMOVED;

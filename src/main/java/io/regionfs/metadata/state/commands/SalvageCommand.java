@@ -4,9 +4,10 @@ import com.google.protobuf.ByteString;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Name;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Description.ChangedName;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.ChangedName;
+import io.regionfs.metadata.ProtoConversions;
+import io.regionfs.metadata.state.records.CommandTime;
 import io.regionfs.metadata.state.records.Delegations;
 import io.regionfs.metadata.state.records.Directory;
 import io.regionfs.metadata.state.records.Entry;
@@ -15,7 +16,6 @@ import io.regionfs.metadata.state.records.Inode;
 import io.regionfs.metadata.state.records.Inodes;
 import io.regionfs.metadata.state.records.Quotas;
 import io.regionfs.metadata.state.records.RefusedException;
-import io.regionfs.metadata.state.records.Stamp;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.FileType;
@@ -63,7 +63,7 @@ public final class SalvageCommand {
   }
 
   /** The files exist already, so no quota refuses them. */
-  public Reply run(Salvage salvage, Stamp now) {
+  public Reply run(Salvage salvage, CommandTime now) {
     Delegations delegations = inodes.delegations();
     long last =
         salvage.getByBackup()
@@ -87,7 +87,7 @@ public final class SalvageCommand {
     return Reply.newBuilder().setSalvaged(result).build();
   }
 
-  private void applyChanges(Salvage salvage, Salvaged.Builder result, Stamp now) {
+  private void applyChanges(Salvage salvage, Salvaged.Builder result, CommandTime now) {
     Map<Long, Integer> widestModes = new HashMap<>();
     for (SalvagedChange change : salvage.getChangesList()) {
       Command command = change.getCommand();
@@ -105,7 +105,7 @@ public final class SalvageCommand {
   }
 
   private @Nullable Inode fileOf(Operation operation) {
-    Description change = Description.of(operation);
+    CommandDescription change = CommandDescription.of(operation);
     return change.names().isEmpty()
         ? change.inodes().stream().findFirst().map(inodes::find).orElse(null)
         : inodes.behind(change.names().get(0));
@@ -120,12 +120,12 @@ public final class SalvageCommand {
 
   /** If another host has changed the file since, it may have taken permissions away. */
   private static int widestMode(Inode file, Command change) {
-    return file.ctime() > Math.max(Messages.nanos(change.getStamp()), file.writtenAt())
+    return file.ctime() > Math.max(ProtoConversions.nanos(change.getStamp()), file.writtenAt())
         ? file.mode()
         : -1;
   }
 
-  private void restrict(Inode file, int widestMode, Command change, Stamp now) {
+  private void restrict(Inode file, int widestMode, Command change, CommandTime now) {
     if ((file.mode() & ~widestMode) != 0) {
       var chmod = SetAttributes.newBuilder().setInode(file.id).setMode(file.mode() & widestMode);
       var _ =
@@ -138,7 +138,7 @@ public final class SalvageCommand {
   }
 
   /** Destroys no file: the commands that would have given it another name may be lost. */
-  private boolean applyLate(Command change, Stamp now) {
+  private boolean applyLate(Command change, CommandTime now) {
     Command.Builder late = change.toBuilder();
     switch (change.getOperation().getOperationCase()) {
       case SET_ATTRIBUTES, SET_XATTR, REMOVE_XATTR -> {}
@@ -151,8 +151,8 @@ public final class SalvageCommand {
   }
 
   /** Takes away the name that the change would have taken, if any. */
-  private boolean moveAside(Inode file, Command change, Salvage salvage, Stamp now) {
-    List<ChangedName> changedNames = Description.of(change.getOperation()).names();
+  private boolean moveAside(Inode file, Command change, Salvage salvage, CommandTime now) {
+    List<ChangedName> changedNames = CommandDescription.of(change.getOperation()).names();
     if (changedNames.isEmpty()) {
       return false;
     }
@@ -172,7 +172,7 @@ public final class SalvageCommand {
     return name.substring(0, Math.min(name.size(), Name.MAX_BYTES));
   }
 
-  private void keep(Salvage salvage, SalvagedFile file, Stamp now) {
+  private void keep(Salvage salvage, SalvagedFile file, CommandTime now) {
     if (file.getInode() <= InodeId.ROOT.value() || file.getInode() > inodes.lastId()) {
       throw new RefusedException(Errno.EINVAL, "inode " + file.getInode() + " was not reserved");
     }
@@ -197,7 +197,7 @@ public final class SalvageCommand {
   }
 
   /** The directories that protected the files are not there, so this one is private. */
-  private long directory(Salvage salvage, Stamp now) {
+  private long directory(Salvage salvage, CommandTime now) {
     Directory root = inodes.directory(InodeId.ROOT.value());
     Entry known = root.find(directoryOf(salvage));
     if (known != null) {

@@ -1,16 +1,16 @@
 package io.regionfs.metadata.state.commands;
 
 import io.regionfs.base.model.Errno;
-import io.regionfs.metadata.Messages;
-import io.regionfs.metadata.Revision;
+import io.regionfs.metadata.CommandRevision;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.state.records.CachedInodes;
+import io.regionfs.metadata.state.records.CommandTime;
 import io.regionfs.metadata.state.records.Inode;
 import io.regionfs.metadata.state.records.Inodes;
 import io.regionfs.metadata.state.records.Nodes;
 import io.regionfs.metadata.state.records.Opens;
 import io.regionfs.metadata.state.records.RefusedException;
 import io.regionfs.metadata.state.records.Seals;
-import io.regionfs.metadata.state.records.Stamp;
 import io.regionfs.proto.AttributesList;
 import io.regionfs.proto.Close;
 import io.regionfs.proto.CloseFiles;
@@ -45,13 +45,13 @@ import org.jspecify.annotations.Nullable;
 public final class Sessions {
   private final Inodes inodes;
   private final Nodes nodes;
-  private final Supplier<OldEntries> old;
+  private final Supplier<OldLogReplay> old;
   private final ExportCommands exports;
   private final Seals seals;
   private final LostMappers lostMappers;
 
   public Sessions(
-      Inodes inodes, Nodes nodes, Supplier<OldEntries> old, ExportCommands exports, Seals seals) {
+      Inodes inodes, Nodes nodes, Supplier<OldLogReplay> old, ExportCommands exports, Seals seals) {
     this.seals = seals;
     this.exports = exports;
     this.inodes = inodes;
@@ -70,7 +70,7 @@ public final class Sessions {
     }
   }
 
-  public Reply open(Open open, Stamp now) {
+  public Reply open(Open open, CommandTime now) {
     checkMember(open.getNode());
     Inode inode = inodes.get(open.getInode());
     exports.checkLives(inode.id);
@@ -80,7 +80,7 @@ public final class Sessions {
     boolean writes = open.getWrite() && !CachedInodes.isCached(inode); // its copy-up comes first
     if (writes) {
       seals.beforeWriting(inode);
-      if (now.revision() < Revision.FENCES_LAPSED_WRITES) {
+      if (now.revision() < CommandRevision.FENCES_LAPSED_WRITES) {
         nodes.lapsedWrites().end(open.getNode(), inode.id);
       }
     }
@@ -106,11 +106,11 @@ public final class Sessions {
   /**
    * Applies the closes that a command carries, if all are still right, and says so in its reply.
    */
-  public Reply closeAfter(Reply reply, CloseFiles files, Stamp now) {
+  public Reply closeAfter(Reply reply, CloseFiles files, CommandTime now) {
     for (Close close : files.getClosesList()) {
       Inode inode = inodes.find(close.getInode());
       if (inodes.delegations().isDelegated(close.getInode())
-          || (inode != null && inode.mtime() != Messages.nanos(close.getMtimeBefore()))) {
+          || (inode != null && inode.mtime() != ProtoConversions.nanos(close.getMtimeBefore()))) {
         return reply;
       }
     }
@@ -173,14 +173,14 @@ public final class Sessions {
   /**
    * Closes an inode for a node. An inode that is not open or does not exist any more is no error.
    */
-  public Reply close(Close close, Stamp now) {
+  public Reply close(Close close, CommandTime now) {
     Inode inode = inodes.find(close.getInode());
     if (inode == null) {
       return FixedReplies.NOTHING_REMOVED;
     }
     inodes.touch(inode);
     if (close.hasAtime()) {
-      inode.readAt(Messages.nanos(close.getAtime()));
+      inode.readAt(ProtoConversions.nanos(close.getAtime()));
     }
     boolean wrote = inode.opens != null && inode.opens.writes(close.getNode());
     endSession(inode, close, now);
@@ -195,7 +195,7 @@ public final class Sessions {
     return FixedReplies.removal(removal, inode.isAtHome() && !inode.isDead());
   }
 
-  public Reply close(CloseFiles files, Stamp now) {
+  public Reply close(CloseFiles files, CommandTime now) {
     RemovalList.Builder freed = RemovalList.newBuilder();
     for (Close close : files.getClosesList()) {
       Removal removal = close(close, now).getRemoval();
@@ -206,7 +206,7 @@ public final class Sessions {
     return Reply.newBuilder().setRemovals(freed).build();
   }
 
-  private void endSession(Inode inode, Close close, Stamp now) {
+  private void endSession(Inode inode, Close close, CommandTime now) {
     long bytes = inodes.quotas().allowances().of(inode);
     boolean alone = inode.opens != null && !inode.opens.isShared();
     boolean ended = inode.opens != null && inode.opens.closeWrite(close.getNode());
@@ -240,7 +240,7 @@ public final class Sessions {
    * Takes the values that the home reported. They are ignored while a node writes the inode,
    * because newer ones will follow, and if the inode was settled already.
    */
-  public Reply settle(Settle values, Stamp now) {
+  public Reply settle(Settle values, CommandTime now) {
     Inode inode = inodes.get(values.getInode());
     if (awaitsSettling(inode)) {
       long bytes = inodes.quotas().allowances().of(inode);

@@ -2,7 +2,7 @@ package io.regionfs.metadata.state.legacy;
 
 import io.regionfs.base.model.Layout;
 import io.regionfs.metadata.state.commands.LayoutCommands;
-import io.regionfs.metadata.state.commands.OldEntries;
+import io.regionfs.metadata.state.commands.OldLogReplay;
 import io.regionfs.metadata.state.commands.Sessions;
 import io.regionfs.metadata.state.records.Inode;
 import io.regionfs.metadata.state.records.Inodes;
@@ -20,7 +20,7 @@ import io.regionfs.proto.SnapshotLocks;
 import java.util.List;
 
 /** The only way into this package. A namespace makes one when it meets its first old entry. */
-public final class LegacyCommands implements OldEntries {
+public final class LegacyCommands implements OldLogReplay {
   private final Nodes nodes;
   private final LegacyNodes oldNodes;
   private final LegacyLockCommands locks;

@@ -6,10 +6,10 @@ import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.ReplicaSet;
 import io.regionfs.base.model.ReplicaSet.Role;
 import io.regionfs.metadata.FileLayouts;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.state.commands.FixedReplies;
 import io.regionfs.metadata.state.commands.LayoutCommands;
-import io.regionfs.metadata.state.commands.OldEntries.Ability;
+import io.regionfs.metadata.state.commands.OldLogReplay.Ability;
 import io.regionfs.metadata.state.records.Inode;
 import io.regionfs.metadata.state.records.Inodes;
 import io.regionfs.metadata.state.records.Nodes;
@@ -56,7 +56,7 @@ final class LegacyLayoutCommands {
     Inode file = inodes.get(set.getInode());
     int index = partWithPrimary(file, primary);
     Layout layout = file.layout();
-    List<NodeId> backups = Messages.nodes(set.getCopiesList());
+    List<NodeId> backups = ProtoConversions.nodes(set.getCopiesList());
     for (NodeId host : backups) {
       Role role = layout.roleOf(host);
       boolean taken = role == Role.PRIMARY || (role != Role.NONE && layout.partOf(host) != index);
@@ -92,7 +92,7 @@ final class LegacyLayoutCommands {
     Inode file = layouts.file(move.getInode());
     int index = partWithPrimary(file, from);
     layouts.checkHandOver(file, from, to);
-    if (file.ctime() != Messages.nanos(move.getCtime())) {
+    if (file.ctime() != ProtoConversions.nanos(move.getCtime())) {
       throw new RefusedException(Errno.ESTALE, "the file's attributes have changed");
     }
     Layout layout = file.layout();

@@ -3,7 +3,7 @@ package io.regionfs.metadata.state.legacy;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.Layout;
 import io.regionfs.metadata.FileLayouts;
-import io.regionfs.metadata.state.commands.OldEntries.Ability;
+import io.regionfs.metadata.state.commands.OldLogReplay.Ability;
 import io.regionfs.metadata.state.records.CachedInodes;
 import io.regionfs.metadata.state.records.Inode;
 import io.regionfs.metadata.state.records.Inodes;

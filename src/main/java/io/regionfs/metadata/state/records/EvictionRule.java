@@ -2,7 +2,7 @@ package io.regionfs.metadata.state.records;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.base.model.Credentials;
-import io.regionfs.base.model.ProtectedInode;
+import io.regionfs.base.model.InodePermissions;
 import io.regionfs.base.model.TimeToLive;
 import io.regionfs.metadata.Metadata;
 import io.regionfs.proto.Operation;
@@ -40,7 +40,7 @@ public record EvictionRule(
     }
 
     private boolean mayRemove(Directory parent, Inode file) {
-      return may(parent, ProtectedInode.WRITE | ProtectedInode.EXECUTE)
+      return may(parent, InodePermissions.WRITE | InodePermissions.EXECUTE)
           && ((parent.mode() & STICKY) == 0 || uid == 0 || uid == parent.uid || uid == file.uid);
     }
   }
@@ -90,7 +90,7 @@ public record EvictionRule(
   }
 
   private static @Nullable Owner reaching(@Nullable Owner owner, Directory directory) {
-    return owner != null && owner.may(directory, ProtectedInode.EXECUTE) ? owner : null;
+    return owner != null && owner.may(directory, InodePermissions.EXECUTE) ? owner : null;
   }
 
   /** Whether any file here may be removed. */

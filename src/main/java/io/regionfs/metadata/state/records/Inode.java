@@ -4,13 +4,13 @@ import com.google.protobuf.ByteString;
 import io.regionfs.base.model.AttributeChange.Kill;
 import io.regionfs.base.model.Block;
 import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.InodePermissions;
 import io.regionfs.base.model.Layout;
 import io.regionfs.base.model.NodeId;
-import io.regionfs.base.model.ProtectedInode;
+import io.regionfs.metadata.CommandRevision;
 import io.regionfs.metadata.LossMark;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.Relatime;
-import io.regionfs.metadata.Revision;
 import io.regionfs.proto.Attributes;
 import io.regionfs.proto.CacheEntry;
 import io.regionfs.proto.Create;
@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The attributes of one inode. There are millions of these objects, so every field counts. Times
  * are nanoseconds since 1970. Only commands change an inode, under the lock of the {@link
- * io.regionfs.metadata.state.Replica} and after {@link MutationListener#before}.
+ * io.regionfs.metadata.state.MetaReplicaState} and after {@link MutationListener#before}.
  */
 public class Inode {
   /** The extended attribute with the capabilities(7) that a program gets from its file. */
@@ -262,9 +262,9 @@ public class Inode {
   }
 
   /** What decides who may use the inode. */
-  public final ProtectedInode protection() {
-    return new ProtectedInode(
-        new InodeId(id), Messages.type(type()), mode(), uid, gid, this::accessAcl);
+  public final InodePermissions protection() {
+    return new InodePermissions(
+        new InodeId(id), ProtoConversions.type(type()), mode(), uid, gid, this::accessAcl);
   }
 
   private byte[] accessAcl() {
@@ -289,10 +289,10 @@ public class Inode {
                 hasOrigin
                     ? (size - place.getHoleBytes() + Block.BYTES - 1) & -Block.BYTES
                     : allocatedBytes)
-            .setAtime(Messages.time(atime))
-            .setMtime(Messages.time(mtime))
-            .setCtime(Messages.time(ctime))
-            .setBtime(Messages.time(btime))
+            .setAtime(ProtoConversions.time(atime))
+            .setMtime(ProtoConversions.time(mtime))
+            .setCtime(ProtoConversions.time(ctime))
+            .setBtime(ProtoConversions.time(btime))
             .setHome(home())
             .setAtHome(isAtHome())
             .setDataVersion(dataVersion)
@@ -308,15 +308,15 @@ public class Inode {
             .setWordBytes(isDirectory() ? 0 : PlacementXattrs.wordBytes(this))
             .setReplicas(isDirectory() ? 0 : PlacementXattrs.wanted(this));
     if (layout.part(0).hasBackups()) {
-      message.addAllCopies(Messages.numbers(layout.part(0).inSync()));
+      message.addAllCopies(ProtoConversions.numbers(layout.part(0).inSync()));
     }
     if (layout.isStriped()) {
       message
           .setStripeBytes(layout.stripeBytes())
-          .addAllStripeHosts(Messages.numbers(layout.primaries()));
+          .addAllStripeHosts(ProtoConversions.numbers(layout.primaries()));
     }
     if (layout.version() > 0) {
-      message.setLayout(Messages.layout(layout));
+      message.setLayout(ProtoConversions.layout(layout));
     }
     return message.build();
   }
@@ -341,7 +341,7 @@ public class Inode {
   }
 
   /** Sets the owner and first times of the root of a new cluster. */
-  public final void found(int owner, int group, Stamp now) {
+  public final void found(int owner, int group, CommandTime now) {
     uid = owner;
     gid = group;
     btime = now.nanos();
@@ -359,12 +359,12 @@ public class Inode {
   /** Takes the version that the origin of a cache has. */
   public final void followOrigin(CacheEntry origin) {
     size = origin.getSize();
-    mtime = Messages.nanos(origin.getMtime());
-    btime = Messages.nanos(origin.getCtime());
+    mtime = ProtoConversions.nanos(origin.getMtime());
+    btime = ProtoConversions.nanos(origin.getCtime());
   }
 
   /** An origin's file gets bytes of its own. With fewer than it had, it counts as modified. */
-  public final void takeCopy(long copiedSize, long allocated, Stamp now) {
+  public final void takeCopy(long copiedSize, long allocated, CommandTime now) {
     mtime = copiedSize == size ? mtime : now.nanos();
     size = copiedSize;
     allocatedBytes = allocated;
@@ -374,7 +374,7 @@ public class Inode {
   }
 
   /** Carries out chmod, chown and utimens, or several of them at once. */
-  public final void change(SetAttributes change, Stamp now) {
+  public final void change(SetAttributes change, CommandTime now) {
     if (change.hasMode()) {
       setMode(change.getMode());
     }
@@ -390,12 +390,12 @@ public class Inode {
     if (change.getAtimeNow()) {
       atime = now.nanos();
     } else if (change.hasAtime()) {
-      atime = Messages.nanos(change.getAtime());
+      atime = ProtoConversions.nanos(change.getAtime());
     }
     if (change.getMtimeNow()) {
       mtime = now.nanos();
     } else if (change.hasMtime()) {
-      mtime = Messages.nanos(change.getMtime());
+      mtime = ProtoConversions.nanos(change.getMtime());
     }
     changed(now);
   }
@@ -404,13 +404,13 @@ public class Inode {
    * Sets the modification time, because names were added to or removed from this directory or the
    * file's bytes changed.
    */
-  public final void modified(Stamp now) {
+  public final void modified(CommandTime now) {
     mtime = now.nanos();
     changed(now);
   }
 
   /** Sets the change time. It never stays the same: The moves of old logs rely on that. */
-  public final void changed(Stamp now) {
+  public final void changed(CommandTime now) {
     ctime = now.next(ctime);
   }
 
@@ -419,11 +419,11 @@ public class Inode {
    * time far in the future is not taken: the home may still have one that was replaced here, and
    * the file must not get it again.
    */
-  public final void settle(Settle values, Stamp now) {
+  public final void settle(Settle values, CommandTime now) {
     size = values.getSize();
     allocatedBytes = values.getAllocatedBytes();
-    mtime = Messages.nanos(values.getMtime());
-    ctime = now.limit(Math.max(ctime, Messages.nanos(values.getCtime())));
+    mtime = ProtoConversions.nanos(values.getMtime());
+    ctime = now.limit(Math.max(ctime, ProtoConversions.nanos(values.getCtime())));
     renewDataVersion(now);
   }
 
@@ -432,8 +432,8 @@ public class Inode {
    * is a hash of the times at which it was renewed. Once a file has a version, all replicas know
    * versions, and commands of any revision renew it.
    */
-  public final void renewDataVersion(Stamp now) {
-    if (hasDataVersion() || now.revision() >= Revision.VERSIONS_DATA) {
+  public final void renewDataVersion(CommandTime now) {
+    if (hasDataVersion() || now.revision() >= CommandRevision.VERSIONS_DATA) {
       mixIntoDataVersion(now.nanos());
     }
   }
@@ -456,8 +456,8 @@ public class Inode {
    * Takes the values that the home reported, unless their modification time is older than the one
    * here.
    */
-  public final void settleIfLater(Settle values, Stamp now) {
-    if (Messages.nanos(values.getMtime()) >= mtime) {
+  public final void settleIfLater(Settle values, CommandTime now) {
+    if (ProtoConversions.nanos(values.getMtime()) >= mtime) {
       settle(values, now);
     }
   }
@@ -548,7 +548,7 @@ public class Inode {
       record.addAllXattrs(stored.records());
     }
     if (layout.version() > 0) {
-      record.setLayout(Messages.layout(layout));
+      record.setLayout(ProtoConversions.layout(layout));
     }
     return record;
   }

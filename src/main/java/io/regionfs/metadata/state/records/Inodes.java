@@ -6,7 +6,7 @@ import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Layout;
 import io.regionfs.base.model.Name;
 import io.regionfs.base.model.ReplicaSet;
-import io.regionfs.metadata.Description.ChangedName;
+import io.regionfs.metadata.CommandDescription.ChangedName;
 import io.regionfs.metadata.Metadata;
 import io.regionfs.proto.Create;
 import io.regionfs.proto.FileType;
@@ -437,7 +437,7 @@ public final class Inodes {
    * Updates an inode after it has lost one name in this directory, because the name was removed or
    * now refers to another inode.
    */
-  public Removal unlinked(Inode inode, Directory parent, Stamp now) {
+  public Removal unlinked(Inode inode, Directory parent, CommandTime now) {
     touch(inode);
     inode.changed(now);
     if (inode.isDirectory()) {

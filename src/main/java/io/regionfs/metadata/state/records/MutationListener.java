@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * snapshot in progress.
  */
 public final class MutationListener {
-  private final Changes changes = new Changes();
+  private final ChangedInodes changedInodes = new ChangedInodes();
   private final FileCensus census = new FileCensus();
 
   /** The inodes that the present command may change, each once. */
@@ -30,7 +30,7 @@ public final class MutationListener {
       Inode inode, boolean made, long visible, FileCensus.@Nullable Group group) {}
 
   public void begin() {
-    changes.clear();
+    changedInodes.clear();
   }
 
   /** To be called before an inode changes. Names in it are reported by {@link #beforeNames}. */
@@ -80,7 +80,7 @@ public final class MutationListener {
   /** To be called before a name is added or removed or gets another inode. */
   void beforeNames(Directory directory) {
     before(directory);
-    changes.note(directory.id);
+    changedInodes.note(directory.id);
   }
 
   /** To be called after an entry was added to a directory. */
@@ -97,28 +97,28 @@ public final class MutationListener {
       preImages.save(directory, entry);
     }
     sum -= entry.print(directory.id);
-    changes.note(entry.inode); // its lease covers this name
+    changedInodes.note(entry.inode); // its lease covers this name
   }
 
   /** Nobody may answer from what is cached of the inode, although it is as it was. */
   void noteChanged(long inode) {
-    changes.note(inode);
+    changedInodes.note(inode);
   }
 
   /** Makes sure that these nodes hear of the change. */
   public void tell(long inode, List<Integer> nodes) {
-    changes.tell(inode, nodes);
+    changedInodes.tell(inode, nodes);
   }
 
   /** Makes sure that all nodes hear of the change. */
   void tellAll(long inode) {
-    changes.tellAll(inode);
+    changedInodes.tellAll(inode);
   }
 
   /** The inode gives programs privileges now, and may not have done so before. */
   void privileged(Inode inode) {
     if (inode.opens != null) {
-      changes.tell(inode.id, inode.opens.writers());
+      changedInodes.tell(inode.id, inode.opens.writers());
     }
   }
 
@@ -151,7 +151,7 @@ public final class MutationListener {
         sum += inode.print();
       }
       if (!one.made && (inode.isGone() || inode.visible() != one.visible)) {
-        changes.note(inode.id);
+        changedInodes.note(inode.id);
       }
     }
     touched.clear();
@@ -162,8 +162,8 @@ public final class MutationListener {
     return census;
   }
 
-  public Changes changes() {
-    return changes;
+  public ChangedInodes changes() {
+    return changedInodes;
   }
 
   /** The checksum of all inodes, names and dead inodes. Valid between two commands. */

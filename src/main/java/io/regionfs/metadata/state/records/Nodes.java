@@ -1,7 +1,7 @@
 package io.regionfs.metadata.state.records;
 
 import io.regionfs.base.model.Errno;
-import io.regionfs.metadata.Revision;
+import io.regionfs.metadata.CommandRevision;
 import io.regionfs.proto.AddNode;
 import io.regionfs.proto.EndLapsedWrites;
 import io.regionfs.proto.SnapshotMember;
@@ -106,7 +106,7 @@ public final class Nodes {
    * Adds a new node, or one that has returned. EEXIST if another living node has the name, EBUSY if
    * another living process has the key, ENOTCONN if the process that returns has been replaced.
    */
-  public Member add(AddNode identity, Stamp now) {
+  public Member add(AddNode identity, CommandTime now) {
     check(identity);
     Member known = byKey.get(identity.getKey());
     if (known != null) {
@@ -135,7 +135,7 @@ public final class Nodes {
     known.ended = 0;
     known.silent = false;
     known.reportsReopening =
-        identity.hasLostLeases() && now.revision() >= Revision.KEEPS_LAPSED_WRITES;
+        identity.hasLostLeases() && now.revision() >= CommandRevision.KEEPS_LAPSED_WRITES;
     return known;
   }
 
@@ -190,7 +190,7 @@ public final class Nodes {
    * Removes nodes that ended more than a day ago and have the bytes of no file, except the one that
    * is joining.
    */
-  private void forget(Stamp now, long joining) {
+  private void forget(CommandTime now, long joining) {
     Iterator<Member> members = byId.values().iterator();
     while (members.hasNext()) {
       Member member = members.next();
@@ -199,7 +199,8 @@ public final class Nodes {
       boolean empty = !inodes.isHome(member.id) && copiesAt(member) == 0;
       // Under another number, it could neither send its last commands nor be released.
       boolean holds =
-          now.revision() >= Revision.KEEPS_HOLDERS && inodes.delegations().holdsAny(member.id);
+          now.revision() >= CommandRevision.KEEPS_HOLDERS
+              && inodes.delegations().holdsAny(member.id);
       if (old && member.identity.getKey() != joining && empty && !holds) {
         members.remove();
         lapsedWrites.endAll(member.id);

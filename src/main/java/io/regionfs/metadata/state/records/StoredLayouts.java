@@ -5,7 +5,7 @@ import io.regionfs.base.model.Layout;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.ReplicaSet;
 import io.regionfs.metadata.FileLayouts;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.proto.SetXattr;
 import io.regionfs.proto.SnapshotInode;
 import java.util.Arrays;
@@ -92,7 +92,7 @@ public final class StoredLayouts {
    */
   public static Layout layout(SnapshotInode record, int wanted) {
     if (record.hasLayout()) {
-      return Messages.layout(record.getLayout());
+      return ProtoConversions.layout(record.getLayout());
     }
     List<String> stripes = fields(record, STRIPES);
     return FileLayouts.unversioned(

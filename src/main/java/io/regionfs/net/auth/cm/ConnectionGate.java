@@ -2,8 +2,8 @@ package io.regionfs.net.auth.cm;
 
 import com.ibm.disni.verbs.RdmaCmId;
 import io.regionfs.net.auth.ClusterSecret;
-import io.regionfs.net.auth.Purpose;
-import io.regionfs.net.auth.Refusal;
+import io.regionfs.net.auth.ConnectionPurpose;
+import io.regionfs.net.auth.RefusalReason;
 import io.regionfs.net.auth.ServerProof;
 import io.regionfs.net.auth.cm.PrivateData.Encrypted;
 import io.regionfs.net.auth.cm.PrivateData.Rejectable;
@@ -20,7 +20,8 @@ public final class ConnectionGate {
 
   private final ServerProof proof;
 
-  public ConnectionGate(ClusterSecret secret, Purpose purpose, InetSocketAddress listening) {
+  public ConnectionGate(
+      ClusterSecret secret, ConnectionPurpose purpose, InetSocketAddress listening) {
     proof = new ServerProof(secret, purpose, listening);
   }
 
@@ -39,7 +40,7 @@ public final class ConnectionGate {
           && request instanceof Encrypted end
           && end.isOfReadOnlyHost()) {
         // A read-only host passes on another host's proof, to read and change what that one does.
-        answer = proof.refuse(client, Refusal.WRONG_PROOF);
+        answer = proof.refuse(client, RefusalReason.WRONG_PROOF);
       }
       if (answer.admission() != null) {
         return answer.admission();

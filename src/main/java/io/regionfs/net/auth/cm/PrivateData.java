@@ -3,7 +3,7 @@ package io.regionfs.net.auth.cm;
 import com.ibm.disni.verbs.RdmaCmEvent;
 import com.ibm.disni.verbs.RdmaCmId;
 import com.ibm.disni.verbs.RdmaConnParam;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.auth.NobodyListensException;
 import java.io.IOException;
 
@@ -70,14 +70,14 @@ public final class PrivateData {
       step.with(parameters);
       return;
     }
-    long copy = Memory.allocate(data.length);
+    long copy = RawMemory.allocate(data.length);
     try {
-      Memory.put(copy, data, 0, data.length);
+      RawMemory.put(copy, data, 0, data.length);
       parameters.setPrivate_data(copy);
       parameters.setPrivate_data_len((byte) data.length);
       step.with(parameters);
     } finally {
-      Memory.free(copy);
+      RawMemory.free(copy);
     }
   }
 

@@ -5,7 +5,7 @@ import com.ibm.disni.verbs.IbvWC;
 import com.ibm.disni.verbs.RdmaCmId;
 import io.regionfs.net.auth.ClientProof;
 import io.regionfs.net.auth.ClusterSecret;
-import io.regionfs.net.auth.Purpose;
+import io.regionfs.net.auth.ConnectionPurpose;
 import io.regionfs.net.auth.cm.ChallengeRequest;
 import io.regionfs.net.auth.cm.PrivateData;
 import io.regionfs.net.rpc.Payload;
@@ -153,8 +153,9 @@ final class ClientConnection extends RpcEndpoint {
     byte[] challenge = ChallengeRequest.send(source, peer, end);
     ClientProof made =
         toReadOnlyHost
-            ? ClientProof.answerReadOnlyHost(secret, Purpose.CALLS, challenge, peer, NOTHING)
-            : ClientProof.answer(secret, Purpose.CALLS, challenge, peer, NOTHING);
+            ? ClientProof.answerReadOnlyHost(
+                secret, ConnectionPurpose.CALLS, challenge, peer, NOTHING)
+            : ClientProof.answer(secret, ConnectionPurpose.CALLS, challenge, peer, NOTHING);
     proof = made;
     return made.message();
   }

@@ -1,7 +1,7 @@
 package io.regionfs.net.rpc.darpc;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.base.model.SocketName;
+import io.regionfs.base.model.SocketAddressText;
 import io.regionfs.net.rpc.LargeCalls;
 import io.regionfs.net.rpc.Payload;
 import io.regionfs.net.rpc.RpcClient;
@@ -135,7 +135,7 @@ final class DarpcClient implements RpcClient {
   private void connect(CompletableFuture<ClientConnection> attempt) {
     ClientConnection made;
     try {
-      InetSocketAddress address = SocketName.resolve(peer);
+      InetSocketAddress address = SocketAddressText.resolve(peer);
       made = transport.newConnection();
       made.connect(transport.source(), address, toReadOnlyHost);
       LOG.debug("connected to {}", peer);

@@ -3,7 +3,7 @@ package io.regionfs.net.rpc.darpc;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.ibm.disni.verbs.RdmaCmId;
 import io.regionfs.base.threads.DaemonThreads;
-import io.regionfs.net.auth.Purpose;
+import io.regionfs.net.auth.ConnectionPurpose;
 import io.regionfs.net.auth.ServerProof;
 import io.regionfs.net.auth.cm.ConnectionGate;
 import io.regionfs.net.rpc.GuardedHandler;
@@ -59,7 +59,7 @@ final class DarpcServer implements RpcServer {
     try {
       listener = listen(listen);
       address = (InetSocketAddress) listener.getSrcAddr();
-      listener.open(new ConnectionGate(transport.secret(), Purpose.CALLS, address));
+      listener.open(new ConnectionGate(transport.secret(), ConnectionPurpose.CALLS, address));
     } catch (Exception e) {
       closeGroup();
       throw e instanceof IOException io ? io : new IOException("cannot listen at " + listen, e);

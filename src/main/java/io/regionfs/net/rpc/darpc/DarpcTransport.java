@@ -12,7 +12,7 @@ import io.regionfs.net.rpc.RpcClient;
 import io.regionfs.net.rpc.RpcHandler;
 import io.regionfs.net.rpc.RpcServer;
 import io.regionfs.net.rpc.RpcTransport;
-import io.regionfs.net.verbs.LockedMemory;
+import io.regionfs.net.verbs.MemlockBudget;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -40,7 +40,7 @@ public final class DarpcTransport implements RpcTransport {
   private final @Nullable InetAddress source;
   private final ClusterSecret secret;
   private final boolean readOnly;
-  private final LockedMemory locked;
+  private final MemlockBudget memlockBudget;
   private final long tickMillis;
   private final Set<DarpcClient> clients = ConcurrentHashMap.newKeySet();
   private final Set<DarpcServer> servers = ConcurrentHashMap.newKeySet();
@@ -70,7 +70,7 @@ public final class DarpcTransport implements RpcTransport {
    */
   public DarpcTransport(
       DarpcOptions options, @Nullable InetAddress source, ClusterSecret secret, boolean readOnly) {
-    this(options, source, secret, readOnly, LockedMemory.UNLIMITED);
+    this(options, source, secret, readOnly, MemlockBudget.UNLIMITED);
   }
 
   /** The same for a device that locks memory. */
@@ -79,8 +79,8 @@ public final class DarpcTransport implements RpcTransport {
       @Nullable InetAddress source,
       ClusterSecret secret,
       boolean readOnly,
-      LockedMemory locked) {
-    this.locked = locked;
+      MemlockBudget memlockBudget) {
+    this.memlockBudget = memlockBudget;
     this.readOnly = readOnly;
     this.options = options;
     this.source = source;
@@ -203,7 +203,7 @@ public final class DarpcTransport implements RpcTransport {
     synchronized (lock) {
       PayloadBuffers known = targets.get(device.getCmd_fd());
       if (known == null) {
-        known = PayloadBuffers.ofTargets(device.allocPd(), locked);
+        known = PayloadBuffers.ofTargets(device.allocPd(), memlockBudget);
         targets.put(device.getCmd_fd(), known);
       }
       return known;
@@ -212,7 +212,7 @@ public final class DarpcTransport implements RpcTransport {
 
   /** From where the servers in this domain send payloads. */
   PayloadBuffers sourcesIn(IbvPd domain) {
-    return sources.computeIfAbsent(domain, any -> PayloadBuffers.ofSources(domain, locked));
+    return sources.computeIfAbsent(domain, any -> PayloadBuffers.ofSources(domain, memlockBudget));
   }
 
   private Stream<PayloadBuffers> payloadBuffers() {

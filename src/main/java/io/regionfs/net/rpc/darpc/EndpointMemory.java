@@ -3,7 +3,7 @@ package io.regionfs.net.rpc.darpc;
 import com.ibm.darpc.DaRPCEndpoint;
 import com.ibm.disni.verbs.SVCPostSend;
 import com.ibm.disni.verbs.StatefulVerbCall;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.lang.reflect.Field;
 import java.nio.ByteBuffer;
 import java.util.Objects;
@@ -28,7 +28,7 @@ final class EndpointMemory {
     ByteBuffer buffer = (ByteBuffer) get(field, endpoint);
     if (buffer != null) {
       set(field, endpoint, null);
-      Memory.free(buffer);
+      RawMemory.free(buffer);
     }
   }
 

@@ -6,7 +6,7 @@ import com.ibm.disni.verbs.IbvPd;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.net.rpc.Payload;
 import io.regionfs.net.rpc.RpcTransport;
-import io.regionfs.net.verbs.LockedMemory;
+import io.regionfs.net.verbs.MemlockBudget;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -80,20 +80,20 @@ final class PayloadBuffers implements AutoCloseable {
     }
   }
 
-  private PayloadBuffers(IbvPd domain, boolean forTargets, LockedMemory locked) {
-    this.mostBytes = Math.min(MOST_BYTES, locked.payloadBytes() / 2); // targets and sources
+  private PayloadBuffers(IbvPd domain, boolean forTargets, MemlockBudget memlockBudget) {
+    this.mostBytes = Math.min(MOST_BYTES, memlockBudget.payloadBytes() / 2); // targets and sources
     this.domain = domain;
     this.forTargets = forTargets;
   }
 
   /** Memory that every peer of the domain may write. The domain ends with the last buffer. */
-  static PayloadBuffers ofTargets(IbvPd own, LockedMemory locked) {
-    return new PayloadBuffers(own, true, locked);
+  static PayloadBuffers ofTargets(IbvPd own, MemlockBudget memlockBudget) {
+    return new PayloadBuffers(own, true, memlockBudget);
   }
 
   /** Memory that no peer can reach. */
-  static PayloadBuffers ofSources(IbvPd domain, LockedMemory locked) {
-    return new PayloadBuffers(domain, false, locked);
+  static PayloadBuffers ofSources(IbvPd domain, MemlockBudget memlockBudget) {
+    return new PayloadBuffers(domain, false, memlockBudget);
   }
 
   IbvPd domain() {

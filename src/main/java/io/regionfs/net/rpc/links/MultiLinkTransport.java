@@ -1,7 +1,7 @@
 package io.regionfs.net.rpc.links;
 
 import com.google.protobuf.ByteString;
-import io.regionfs.base.model.SocketName;
+import io.regionfs.base.model.SocketAddressText;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.net.rpc.ClusterMember;
 import io.regionfs.net.rpc.RpcClient;
@@ -172,7 +172,7 @@ public final class MultiLinkTransport implements RpcTransport {
       } catch (IOException e) {
         all.close();
         throw new IOException(
-            "at " + SocketName.of(address) + " of --also-listen: " + e.getMessage(), e);
+            "at " + SocketAddressText.of(address) + " of --also-listen: " + e.getMessage(), e);
       }
     }
     return all;

@@ -3,7 +3,7 @@ package io.regionfs.net.rpc.links;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.google.protobuf.ByteString;
-import io.regionfs.base.model.SocketName;
+import io.regionfs.base.model.SocketAddressText;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.net.rpc.Pings;
 import io.regionfs.net.rpc.RpcClient;
@@ -105,8 +105,8 @@ final class PeerLinks implements AutoCloseable {
             && !answers(used, SILENCE, readOnlyHost)) {
           LOG.warn(
               "{} does not answer: calls go to {} now",
-              SocketName.of(address(used)),
-              SocketName.of(address(other)));
+              SocketAddressText.of(address(used)),
+              SocketAddressText.of(address(other)));
           link = other;
           pinger(used, readOnlyHost).hangUp();
         }

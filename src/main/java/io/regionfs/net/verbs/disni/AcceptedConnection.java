@@ -1,7 +1,7 @@
 package io.regionfs.net.verbs.disni;
 
 import com.ibm.disni.verbs.RdmaCmId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.security.SecureRandom;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -96,7 +96,7 @@ final class AcceptedConnection {
     if (pulse == 0) {
       return false;
     }
-    long count = Memory.getLong(pulse);
+    long count = RawMemory.getLong(pulse);
     long now = System.nanoTime();
     if (count != lastCount) {
       lastCount = count;

@@ -8,7 +8,7 @@ import com.ibm.disni.verbs.RdmaEventChannel;
 import com.ibm.disni.verbs.impl.NatObject;
 import io.regionfs.net.auth.ClientProof;
 import io.regionfs.net.auth.ClusterSecret;
-import io.regionfs.net.auth.Purpose;
+import io.regionfs.net.auth.ConnectionPurpose;
 import io.regionfs.net.auth.cm.ChallengeRequest;
 import io.regionfs.net.auth.cm.PrivateData;
 import io.regionfs.net.verbs.TransferException;
@@ -102,7 +102,7 @@ final class ConnectAttempt implements AutoCloseable {
         fabric.context() instanceof NatObject ? new InetSocketAddress(fabric.address(), 0) : null;
     byte[] challenge = ChallengeRequest.send(source, peer, until);
     return ClientProof.answer(
-        secret, Purpose.MEMORY, challenge, peer, introduction.encodeBriefly());
+        secret, ConnectionPurpose.MEMORY, challenge, peer, introduction.encodeBriefly());
   }
 
   private static int millisLeft(long until) {

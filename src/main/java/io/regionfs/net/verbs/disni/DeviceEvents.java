@@ -1,6 +1,6 @@
 package io.regionfs.net.verbs.disni;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.Threads;
 import io.regionfs.base.threads.DaemonThreads;
 import java.io.IOException;
@@ -83,11 +83,11 @@ final class DeviceEvents implements AutoCloseable {
   }
 
   private void watch() {
-    long event = Memory.allocate(NativeVerbs.EVENT_BYTES);
+    long event = RawMemory.allocate(NativeVerbs.EVENT_BYTES);
     try {
       while (!closed) {
         if (source.next(SLICE_MILLIS, event)) {
-          handle((int) Memory.getLong(event), (int) Memory.getLong(event + Long.BYTES));
+          handle((int) RawMemory.getLong(event), (int) RawMemory.getLong(event + Long.BYTES));
         }
       }
     } catch (IOException e) {
@@ -95,7 +95,7 @@ final class DeviceEvents implements AutoCloseable {
         LOG.error("RDMA device {} tells nothing any more: {}", device, e.getMessage());
       }
     } finally {
-      Memory.free(event);
+      RawMemory.free(event);
     }
   }
 

@@ -1,7 +1,7 @@
 package io.regionfs.net.verbs.disni;
 
 import com.ibm.disni.verbs.IbvSendWR;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.Batch;
 import io.regionfs.net.verbs.DeviceLimits;
 import io.regionfs.net.verbs.TransferException.Reason;
@@ -90,7 +90,7 @@ final class DisniBatch implements Batch {
    * @param flushesWrites whether a read has to follow the write that ends a batch
    */
   DisniBatch(DeviceLimits limits, Sink sink, boolean flushesWrites) {
-    this.hasAtomics = limits.atomics() != Atomics.NONE;
+    this.hasAtomics = limits.atomics() != AtomicCapability.NONE;
     this.separatesWrites = !limits.keepsWritesInOrder();
     this.flushesWrites = flushesWrites;
     this.sink = sink;

@@ -12,10 +12,10 @@ import io.regionfs.net.verbs.Connection;
 import io.regionfs.net.verbs.DeviceLimits;
 import io.regionfs.net.verbs.Fabric;
 import io.regionfs.net.verbs.FabricListener;
-import io.regionfs.net.verbs.LockedMemory;
+import io.regionfs.net.verbs.MemlockBudget;
 import io.regionfs.net.verbs.RegisteredMemory;
 import io.regionfs.net.verbs.TransferException;
-import io.regionfs.net.verbs.device.MemoryLock;
+import io.regionfs.net.verbs.device.MemlockLimit;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -59,7 +59,7 @@ public final class DisniFabric implements Fabric {
   private final Thread keeper;
   private final @Nullable DeviceEvents events;
   private volatile boolean flushesWrites;
-  private volatile LockedMemory lockedMemory = LockedMemory.UNLIMITED;
+  private volatile MemlockBudget memlockBudget = MemlockBudget.UNLIMITED;
 
   @SuppressWarnings("MustBeClosedChecker") // closed in close()
   private DisniFabric(
@@ -146,13 +146,13 @@ public final class DisniFabric implements Fabric {
   }
 
   /** To be called before the fabric is used. */
-  void limitTo(LockedMemory share) {
-    lockedMemory = share;
+  void limitTo(MemlockBudget share) {
+    memlockBudget = share;
   }
 
   @Override
-  public LockedMemory lockedMemory() {
-    return lockedMemory;
+  public MemlockBudget lockedMemory() {
+    return memlockBudget;
   }
 
   boolean flushesWrites() {
@@ -226,7 +226,7 @@ public final class DisniFabric implements Fabric {
   public RegisteredMemory registerResident(long address, long length, Access access)
       throws IOException {
     return register(
-        registrar(access).resident(MemoryLock.ofThisProcess()),
+        registrar(access).resident(MemlockLimit.ofThisProcess()),
         address,
         length,
         access,

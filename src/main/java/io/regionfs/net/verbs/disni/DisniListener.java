@@ -8,7 +8,7 @@ import com.ibm.disni.verbs.RdmaCmId;
 import com.ibm.disni.verbs.RdmaEventChannel;
 import io.regionfs.base.posix.Threads;
 import io.regionfs.base.threads.DaemonThreads;
-import io.regionfs.net.auth.Purpose;
+import io.regionfs.net.auth.ConnectionPurpose;
 import io.regionfs.net.auth.ServerProof;
 import io.regionfs.net.auth.cm.ConnectionGate;
 import io.regionfs.net.auth.cm.PrivateData;
@@ -77,7 +77,7 @@ final class DisniListener implements FabricListener {
     this.completions = completions;
     this.pulses = pulses;
     this.address = address;
-    this.gate = new ConnectionGate(fabric.secret(), Purpose.MEMORY, address);
+    this.gate = new ConnectionGate(fabric.secret(), ConnectionPurpose.MEMORY, address);
     this.thread = DaemonThreads.create(this::serve, "fabric-listener-" + address.getPort());
   }
 

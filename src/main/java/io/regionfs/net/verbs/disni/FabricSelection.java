@@ -4,10 +4,10 @@ import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.net.auth.ClusterSecret;
 import io.regionfs.net.verbs.DeviceLimits;
 import io.regionfs.net.verbs.Fabric;
-import io.regionfs.net.verbs.LockedMemory;
+import io.regionfs.net.verbs.MemlockBudget;
 import io.regionfs.net.verbs.device.Candidates;
 import io.regionfs.net.verbs.device.DeviceName;
-import io.regionfs.net.verbs.device.MemoryLock;
+import io.regionfs.net.verbs.device.MemlockLimit;
 import io.regionfs.net.verbs.device.RdmaDevice;
 import io.regionfs.net.verbs.device.RdmaDevices;
 import io.regionfs.net.verbs.lanes.LaneOptions;
@@ -238,12 +238,13 @@ public record FabricSelection(
   }
 
   /** The share of each link. The software device locks nothing. */
-  public LockedMemory lockedMemory() {
+  public MemlockBudget lockedMemory() {
     if (limits == null) {
-      return LockedMemory.UNLIMITED;
+      return MemlockBudget.UNLIMITED;
     }
     try {
-      return new LockedMemory(MemoryLock.ofThisProcess().sharedBy(lanes.links()).lockableBytes());
+      return new MemlockBudget(
+          MemlockLimit.ofThisProcess().sharedBy(lanes.links()).lockableBytes());
     } catch (IOException e) {
       throw new UncheckedIOException(e); // choose() has read the same files
     }
@@ -253,11 +254,11 @@ public record FabricSelection(
    * @throws IOException if a node could not connect to so many hosts; the message has the cure
    */
   public void requireLockedMemoryFor(int hosts) throws IOException {
-    MemoryLock lock = MemoryLock.ofThisProcess();
+    MemlockLimit lock = MemlockLimit.ofThisProcess();
     if (limits != null && !lockedMemory().sufficesFor(hosts, pinning.pagesOnDemand(limits, lock))) {
       throw new IOException(
           "only %s of memory can be locked, which is too little for %d hosts: %s"
-              .formatted(lock.text(), hosts, MemoryLock.cure()));
+              .formatted(lock.text(), hosts, MemlockLimit.cure()));
     }
   }
 

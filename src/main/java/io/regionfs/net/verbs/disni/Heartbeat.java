@@ -1,6 +1,6 @@
 package io.regionfs.net.verbs.disni;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 
 /**
  * The heartbeat of a connection that this host has opened. It increments the pulse, a word in the
@@ -52,7 +52,7 @@ final class Heartbeat {
   /** Increments the word to send. Called immediately before the batch is posted. */
   void next() {
     sentNanos = System.nanoTime();
-    Memory.putLong(words + HeartbeatTable.PULSE, ++count);
+    RawMemory.putLong(words + HeartbeatTable.PULSE, ++count);
   }
 
   /** Frees the slot. The queue pair must have been destroyed before. */

@@ -2,7 +2,7 @@ package io.regionfs.net.verbs.disni;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.verbs.Access;
 import java.io.IOException;
 import java.util.BitSet;
@@ -32,7 +32,7 @@ final class HeartbeatTable implements AutoCloseable {
 
   private static final Logger LOG = LoggerFactory.getLogger(HeartbeatTable.class);
 
-  private final long memory = Memory.allocate(BYTES);
+  private final long memory = RawMemory.allocate(BYTES);
   private final Registration registration;
 
   @GuardedBy("this")
@@ -57,7 +57,7 @@ final class HeartbeatTable implements AutoCloseable {
     try {
       registration = registrar.register(memory, BYTES, access, false, 0, 0);
     } catch (IOException e) {
-      Memory.free(memory);
+      RawMemory.free(memory);
       throw e;
     }
   }
@@ -70,7 +70,7 @@ final class HeartbeatTable implements AutoCloseable {
     }
     taken.set(slot);
     long address = memory + (long) slot * SLOT_BYTES;
-    Memory.fill(address, SLOT_BYTES, (byte) 0);
+    RawMemory.fill(address, SLOT_BYTES, (byte) 0);
     return address;
   }
 
@@ -107,7 +107,7 @@ final class HeartbeatTable implements AutoCloseable {
     closed = true;
     try {
       registration.end();
-      Memory.free(memory);
+      RawMemory.free(memory);
     } catch (IOException e) {
       LOG.error("The memory of heartbeats could not be deregistered", e);
     }

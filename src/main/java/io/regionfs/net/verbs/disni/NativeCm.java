@@ -8,7 +8,7 @@ import com.ibm.disni.verbs.RdmaEventChannel;
 import com.ibm.disni.verbs.impl.NatCmaIdPrivate;
 import com.ibm.disni.verbs.impl.NativeDispatcher;
 import com.ibm.disni.verbs.impl.RdmaCmNat;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.auth.cm.PrivateData;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -156,7 +156,7 @@ final class NativeCm extends RdmaCmNat {
   public void accept(RdmaCmId id, RdmaConnParam parameters) throws IOException {
     byte[] data = new byte[parameters.getPrivate_data_len() & 0xff];
     if (data.length > 0) {
-      Memory.get(parameters.getPrivate_data(), data, 0, data.length);
+      RawMemory.get(parameters.getPrivate_data(), data, 0, data.length);
       NativeVerbs.setPrivateData(((NatCmaIdPrivate) id).getObjId(), data);
     }
     super.accept(id, parameters);

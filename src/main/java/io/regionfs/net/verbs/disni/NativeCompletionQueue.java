@@ -2,7 +2,7 @@ package io.regionfs.net.verbs.disni;
 
 import com.ibm.disni.verbs.IbvCQ;
 import com.ibm.disni.verbs.impl.NatIbvCQ;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
@@ -16,7 +16,7 @@ final class NativeCompletionQueue implements CompletionQueue {
   private final CompletionPolling polling;
   private final ByteBuffer completions =
       ByteBuffer.allocateDirect(MOST * NativeVerbs.COMPLETION_BYTES);
-  private final long address = Memory.addressOf(completions);
+  private final long address = RawMemory.addressOf(completions);
 
   /**
    * @param made is closed with this queue
@@ -50,12 +50,12 @@ final class NativeCompletionQueue implements CompletionQueue {
 
   @Override
   public long id(int index) {
-    return Memory.getLong(at(index) + NativeVerbs.COMPLETION_ID);
+    return RawMemory.getLong(at(index) + NativeVerbs.COMPLETION_ID);
   }
 
   @Override
   public int status(int index) {
-    return Memory.getInt(at(index) + NativeVerbs.COMPLETION_STATUS);
+    return RawMemory.getInt(at(index) + NativeVerbs.COMPLETION_STATUS);
   }
 
   private long at(int index) {

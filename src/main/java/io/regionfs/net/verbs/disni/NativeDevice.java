@@ -8,8 +8,8 @@ import com.ibm.disni.verbs.RdmaCmId;
 import com.ibm.disni.verbs.RdmaEventChannel;
 import com.ibm.disni.verbs.impl.NatIbvMr;
 import com.ibm.disni.verbs.impl.NatObject;
-import io.regionfs.base.posix.Memory;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.base.posix.RawMemory;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.DeviceLimits;
 import io.regionfs.net.verbs.Fabric;
 import java.io.IOException;
@@ -76,14 +76,14 @@ record NativeDevice(long context, String name, int port) {
 
   DeviceLimits limits() throws IOException {
     long[] attributes = new long[NativeVerbs.ATTRIBUTE_BYTES / Long.BYTES];
-    long memory = Memory.allocate(NativeVerbs.ATTRIBUTE_BYTES);
+    long memory = RawMemory.allocate(NativeVerbs.ATTRIBUTE_BYTES);
     try {
       NativeVerbs.queryDevice(context, port, memory);
       for (int i = 0; i < attributes.length; i++) {
-        attributes[i] = Memory.getLong(memory + (long) i * Long.BYTES);
+        attributes[i] = RawMemory.getLong(memory + (long) i * Long.BYTES);
       }
     } finally {
-      Memory.free(memory);
+      RawMemory.free(memory);
     }
     return limits(name, port, attributes);
   }
@@ -96,7 +96,7 @@ record NativeDevice(long context, String name, int port) {
   static IbvMr register(
       long handle, IbvPd domain, long address, int length, int access, long deviceAddress)
       throws IOException {
-    long keys = Memory.allocate(NativeVerbs.KEYS_BYTES);
+    long keys = RawMemory.allocate(NativeVerbs.KEYS_BYTES);
     try {
       long region =
           NativeVerbs.registerMemory(handle, address, length, access, deviceAddress, keys);
@@ -106,11 +106,11 @@ record NativeDevice(long context, String name, int port) {
           deviceAddress,
           length,
           access,
-          Memory.getInt(keys),
-          Memory.getInt(keys + Integer.BYTES),
-          Memory.getInt(keys + 2 * Integer.BYTES));
+          RawMemory.getInt(keys),
+          RawMemory.getInt(keys + Integer.BYTES),
+          RawMemory.getInt(keys + 2 * Integer.BYTES));
     } finally {
-      Memory.free(keys);
+      RawMemory.free(keys);
     }
   }
 
@@ -122,13 +122,13 @@ record NativeDevice(long context, String name, int port) {
 
   /** Makes the limits from the attributes that {@link NativeVerbs#queryDevice} returns. */
   static DeviceLimits limits(String name, int port, long[] of) {
-    Atomics atomics =
+    AtomicCapability atomics =
         switch ((int) of[NativeVerbs.ATOMIC_CAP]) {
-          case 0 -> Atomics.NONE;
-          case 1 -> Atomics.DEVICE;
-          default -> Atomics.GLOBAL;
+          case 0 -> AtomicCapability.NONE;
+          case 1 -> AtomicCapability.DEVICE;
+          default -> AtomicCapability.GLOBAL;
         };
-    long needed = atomics == Atomics.NONE ? WRITE_READ : WRITE_READ | ATOMIC;
+    long needed = atomics == AtomicCapability.NONE ? WRITE_READ : WRITE_READ | ATOMIC;
     boolean onDemand =
         (of[NativeVerbs.ODP_CAPS] & PAGES_ON_DEMAND) != 0
             && (of[NativeVerbs.ODP_RC_CAPS] & needed) == needed;

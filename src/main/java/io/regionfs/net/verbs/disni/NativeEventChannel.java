@@ -2,7 +2,7 @@ package io.regionfs.net.verbs.disni;
 
 import com.ibm.disni.verbs.impl.NatCmaIdPrivate;
 import com.ibm.disni.verbs.impl.NatRdmaEventChannel;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -23,7 +23,7 @@ final class NativeEventChannel extends NatRdmaEventChannel {
   private final ByteBuffer answer =
       ByteBuffer.allocateDirect(ANSWER_BYTES).order(ByteOrder.nativeOrder());
 
-  private final long answerAddress = Memory.addressOf(answer);
+  private final long answerAddress = RawMemory.addressOf(answer);
 
   NativeEventChannel(long handle) throws IOException {
     super(handle, 0);

@@ -17,7 +17,7 @@ import static io.regionfs.net.verbs.disni.NativeVerbs.REQUEST_SWAP;
 
 import com.ibm.disni.verbs.IbvSendWR;
 import io.regionfs.base.posix.KernelPage;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.io.IOException;
 
 /**
@@ -36,7 +36,7 @@ final class NativeSendQueue implements SendQueue {
   private final long queuePair;
   private final boolean splitsShort;
   private final int inlineBytes;
-  private final long requests = Memory.allocate(2L * DisniBatch.CAPACITY * STRIDE);
+  private final long requests = RawMemory.allocate(2L * DisniBatch.CAPACITY * STRIDE);
 
   /**
    * @param queuePair the queue pair's handle
@@ -88,24 +88,24 @@ final class NativeSendQueue implements SendQueue {
 
   private void put(int index, DisniBatch batch, int i, int from, int length, int flags, long id) {
     long request = requests + (long) index * STRIDE;
-    Memory.putLong(request + REQUEST_ID, id);
-    Memory.putInt(request + REQUEST_OPCODE, batch.opcode[i]);
-    Memory.putInt(request + REQUEST_FLAGS, flags);
-    Memory.putLong(request + REQUEST_REMOTE_ADDRESS, batch.remoteAddress[i] + from);
-    Memory.putInt(request + REQUEST_REMOTE_KEY, batch.remoteKey[i]);
-    Memory.putInt(request + REQUEST_IMMEDIATE, 0);
-    Memory.putLong(request + REQUEST_COMPARE_OR_ADD, batch.compareAdd[i]);
-    Memory.putLong(request + REQUEST_SWAP, batch.swap[i]);
-    Memory.putInt(request + REQUEST_PIECES, 1);
-    Memory.putInt(request + REQUEST_PIECES + Integer.BYTES, 0);
+    RawMemory.putLong(request + REQUEST_ID, id);
+    RawMemory.putInt(request + REQUEST_OPCODE, batch.opcode[i]);
+    RawMemory.putInt(request + REQUEST_FLAGS, flags);
+    RawMemory.putLong(request + REQUEST_REMOTE_ADDRESS, batch.remoteAddress[i] + from);
+    RawMemory.putInt(request + REQUEST_REMOTE_KEY, batch.remoteKey[i]);
+    RawMemory.putInt(request + REQUEST_IMMEDIATE, 0);
+    RawMemory.putLong(request + REQUEST_COMPARE_OR_ADD, batch.compareAdd[i]);
+    RawMemory.putLong(request + REQUEST_SWAP, batch.swap[i]);
+    RawMemory.putInt(request + REQUEST_PIECES, 1);
+    RawMemory.putInt(request + REQUEST_PIECES + Integer.BYTES, 0);
     long piece = request + REQUEST_BYTES;
-    Memory.putLong(piece + PIECE_ADDRESS, batch.localAddress[i] + from);
-    Memory.putInt(piece + PIECE_LENGTH, length);
-    Memory.putInt(piece + PIECE_KEY, batch.localKey[i]);
+    RawMemory.putLong(piece + PIECE_ADDRESS, batch.localAddress[i] + from);
+    RawMemory.putInt(piece + PIECE_LENGTH, length);
+    RawMemory.putInt(piece + PIECE_KEY, batch.localKey[i]);
   }
 
   @Override
   public void free() {
-    Memory.free(requests);
+    RawMemory.free(requests);
   }
 }

@@ -1,7 +1,7 @@
 package io.regionfs.net.verbs.disni;
 
 import io.regionfs.net.verbs.DeviceLimits;
-import io.regionfs.net.verbs.device.MemoryLock;
+import io.regionfs.net.verbs.device.MemlockLimit;
 
 /** Whether memory that peers access is locked, so that it is never paged out. */
 public enum Pinning {
@@ -13,7 +13,7 @@ public enum Pinning {
   ALWAYS;
 
   /** Whether that memory stays unlocked on this device. */
-  public boolean pagesOnDemand(DeviceLimits device, MemoryLock lock) {
+  public boolean pagesOnDemand(DeviceLimits device, MemlockLimit lock) {
     return device.onDemandPaging()
         && (this == ON_DEMAND || (this == AUTO && lock.lockableBytes() < Long.MAX_VALUE));
   }

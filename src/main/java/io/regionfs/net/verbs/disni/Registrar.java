@@ -5,10 +5,10 @@ import com.ibm.disni.verbs.IbvPd;
 import com.ibm.disni.verbs.impl.NatObject;
 import io.regionfs.base.posix.KernelRelease;
 import io.regionfs.net.verbs.Access;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.DeviceLimits;
 import io.regionfs.net.verbs.Fabric;
-import io.regionfs.net.verbs.device.MemoryLock;
+import io.regionfs.net.verbs.device.MemlockLimit;
 import io.regionfs.net.verbs.soft.SoftDevice;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
@@ -43,7 +43,7 @@ record Registrar(IbvPd domain, DeviceLimits limits, boolean onDemand, boolean ta
   private static final int REMOTE_WRITE = REMOTE_READ | IbvMr.IBV_ACCESS_REMOTE_WRITE;
 
   static Registrar of(OpenDevice device, Pinning pinning) throws IOException {
-    boolean onDemand = pinning.pagesOnDemand(device.limits(), MemoryLock.ofThisProcess());
+    boolean onDemand = pinning.pagesOnDemand(device.limits(), MemlockLimit.ofThisProcess());
     // Before Linux 5.6, mlx5 looked for missing pages at the device address, not the process's.
     boolean takesAddresses =
         device.takesAddresses() && (!onDemand || isAtLeast(System.getProperty("os.version"), 5, 6));
@@ -70,7 +70,7 @@ record Registrar(IbvPd domain, DeviceLimits limits, boolean onDemand, boolean ta
   }
 
   /** The registrar for {@link Fabric#registerResident}. */
-  Registrar resident(MemoryLock lock) {
+  Registrar resident(MemlockLimit lock) {
     return lock.lockableBytes() == Long.MAX_VALUE ? pinned() : this;
   }
 
@@ -102,7 +102,7 @@ record Registrar(IbvPd domain, DeviceLimits limits, boolean onDemand, boolean ta
               + e.getMessage()
               + "): "
               + (onDemand && access != Access.LOCAL ? "try --pin always; " : "")
-              + reason(limits, MemoryLock.ofThisProcess(), registrations, registeredBytes),
+              + reason(limits, MemlockLimit.ofThisProcess(), registrations, registeredBytes),
           e);
     }
   }
@@ -188,7 +188,7 @@ record Registrar(IbvPd domain, DeviceLimits limits, boolean onDemand, boolean ta
               limits.isIwarp() ? LOCAL_WRITE | IbvMr.IBV_ACCESS_REMOTE_WRITE : LOCAL_WRITE;
           case REMOTE_READ, READ_ONLY_HOSTS -> REMOTE_READ;
           case REMOTE_WRITE ->
-              limits.atomics() == Atomics.NONE
+              limits.atomics() == AtomicCapability.NONE
                   ? REMOTE_WRITE
                   : REMOTE_WRITE | IbvMr.IBV_ACCESS_REMOTE_ATOMIC;
         };
@@ -197,7 +197,7 @@ record Registrar(IbvPd domain, DeviceLimits limits, boolean onDemand, boolean ta
 
   /** The limit that a refused registration has probably exceeded. */
   static String reason(
-      DeviceLimits limits, MemoryLock lock, int registrations, long registeredBytes) {
+      DeviceLimits limits, MemlockLimit lock, int registrations, long registeredBytes) {
     if (registrations >= limits.registrations()) {
       return "all " + limits.registrations() + " memory regions of the device are in use";
     }
@@ -207,7 +207,7 @@ record Registrar(IbvPd domain, DeviceLimits limits, boolean onDemand, boolean ta
           + ", "
           + (registeredBytes >> 10)
           + " KiB are registered: "
-          + MemoryLock.cure();
+          + MemlockLimit.cure();
     }
     return "the host or the device has no room left ("
         + registrations

@@ -1,6 +1,6 @@
 package io.regionfs.net.verbs.disni;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.io.IOException;
 import java.net.Inet6Address;
 import java.net.InetAddress;
@@ -29,10 +29,10 @@ final class SocketAddressMemory implements AutoCloseable {
   private static final int V6_ADDRESS = 8;
   private static final int V6_SCOPE = 24;
 
-  private final long pointer = Memory.allocate(BYTES);
+  private final long pointer = RawMemory.allocate(BYTES);
 
   SocketAddressMemory() {
-    Memory.fill(pointer, BYTES, (byte) 0);
+    RawMemory.fill(pointer, BYTES, (byte) 0);
   }
 
   /** Where the address is stored. */
@@ -48,14 +48,14 @@ final class SocketAddressMemory implements AutoCloseable {
    */
   SocketAddressMemory store(InetSocketAddress address) throws IOException {
     byte[] bytes = encode(address);
-    Memory.put(pointer, bytes, 0, BYTES);
+    RawMemory.put(pointer, bytes, 0, BYTES);
     return this;
   }
 
   /** Returns the stored address. */
   InetSocketAddress load() throws IOException {
     byte[] bytes = new byte[BYTES];
-    Memory.get(pointer, bytes, 0, BYTES);
+    RawMemory.get(pointer, bytes, 0, BYTES);
     return decode(bytes);
   }
 
@@ -108,6 +108,6 @@ final class SocketAddressMemory implements AutoCloseable {
 
   @Override
   public void close() {
-    Memory.free(pointer);
+    RawMemory.free(pointer);
   }
 }

@@ -7,7 +7,7 @@ import io.regionfs.net.verbs.device.Candidates;
 import io.regionfs.net.verbs.device.DeviceFiles;
 import io.regionfs.net.verbs.device.DeviceName;
 import io.regionfs.net.verbs.device.Libraries;
-import io.regionfs.net.verbs.device.MemoryLock;
+import io.regionfs.net.verbs.device.MemlockLimit;
 import io.regionfs.net.verbs.device.RdmaDevice;
 import io.regionfs.net.verbs.device.RdmaDevices;
 import io.regionfs.net.verbs.soft.ProviderSeat;
@@ -93,15 +93,15 @@ final class VerbsProbe {
   }
 
   private static void checkMemoryLock() throws IOException {
-    MemoryLock lock = MemoryLock.ofThisProcess();
+    MemlockLimit lock = MemlockLimit.ofThisProcess();
     if (lock.isTiny()) {
       throw new IOException(
           "only "
               + lock.text()
               + " of memory can be locked, an RDMA device needs "
-              + (MemoryLock.LEAST_BYTES >> 20)
+              + (MemlockLimit.LEAST_BYTES >> 20)
               + " MiB and more: "
-              + MemoryLock.cure());
+              + MemlockLimit.cure());
     }
   }
 

@@ -1,7 +1,7 @@
 package io.regionfs.net.verbs.lanes;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.regionfs.base.model.SocketName;
+import io.regionfs.base.model.SocketAddressText;
 import io.regionfs.net.verbs.Connection;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
@@ -33,7 +33,7 @@ public final class LaneTraffic {
 
   @GuardedBy("this")
   private Link link(InetSocketAddress peer) {
-    return links.computeIfAbsent(SocketName.of(peer), name -> new Link());
+    return links.computeIfAbsent(SocketAddressText.of(peer), name -> new Link());
   }
 
   /** Returns the counter for the lane's bytes. */
@@ -48,7 +48,7 @@ public final class LaneTraffic {
   synchronized void onUnreachable(InetSocketAddress peer, String why) {
     Link link = link(peer);
     if (link.trouble.isEmpty()) {
-      LOG.warn("Transfers go on without a lane to {}: {}", SocketName.of(peer), why);
+      LOG.warn("Transfers go on without a lane to {}: {}", SocketAddressText.of(peer), why);
     }
     link.trouble = why;
   }

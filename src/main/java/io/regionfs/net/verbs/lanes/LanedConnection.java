@@ -2,7 +2,7 @@ package io.regionfs.net.verbs.lanes;
 
 import io.regionfs.base.model.Block;
 import io.regionfs.base.threads.Environment;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.Batch;
 import io.regionfs.net.verbs.Connection;
 import io.regionfs.net.verbs.TransferException;
@@ -43,7 +43,7 @@ public final class LanedConnection implements Connection {
   @Override
   public Batch newBatch() {
     return new LanedBatch(
-        lanes.fabric.options().lanes(), lanes.fabric.limits().atomics() != Atomics.NONE);
+        lanes.fabric.options().lanes(), lanes.fabric.limits().atomics() != AtomicCapability.NONE);
   }
 
   @Override

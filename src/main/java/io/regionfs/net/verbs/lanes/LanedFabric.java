@@ -5,7 +5,7 @@ import io.regionfs.net.verbs.Connection;
 import io.regionfs.net.verbs.DeviceLimits;
 import io.regionfs.net.verbs.Fabric;
 import io.regionfs.net.verbs.FabricListener;
-import io.regionfs.net.verbs.LockedMemory;
+import io.regionfs.net.verbs.MemlockBudget;
 import io.regionfs.net.verbs.MemoryAlias;
 import io.regionfs.net.verbs.RegisteredMemory;
 import io.regionfs.net.verbs.TransferException;
@@ -110,7 +110,7 @@ public final class LanedFabric implements Fabric {
 
   /** The share of one device, because all memory is registered with each. */
   @Override
-  public LockedMemory lockedMemory() {
+  public MemlockBudget lockedMemory() {
     return device(0).lockedMemory();
   }
 

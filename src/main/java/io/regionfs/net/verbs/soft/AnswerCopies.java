@@ -1,6 +1,6 @@
 package io.regionfs.net.verbs.soft;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.memory.MappedMemory;
 
 /**
@@ -12,7 +12,7 @@ final class AnswerCopies {
   /** Holds two reads of 128 KiB with their slots, and still fits into the processor's cache. */
   private static final int BYTES = 264 << 10;
 
-  private final long buffer = Memory.allocate(BYTES);
+  private final long buffer = RawMemory.allocate(BYTES);
   private int used;
 
   /** The earlier copies have been sent. */
@@ -46,6 +46,6 @@ final class AnswerCopies {
   }
 
   void free() {
-    Memory.free(buffer);
+    RawMemory.free(buffer);
   }
 }

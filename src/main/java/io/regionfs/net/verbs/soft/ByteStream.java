@@ -1,7 +1,7 @@
 package io.regionfs.net.verbs.soft;
 
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.auth.tls.Encryption;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
@@ -78,7 +78,7 @@ final class ByteStream {
    */
   long send(long message) {
     if (tls != null) {
-      return tls.send(Memory.getLong(message + 16), Memory.getLong(message + 24));
+      return tls.send(RawMemory.getLong(message + 16), RawMemory.getLong(message + 24));
     }
     long bytes = C.sendmsg(socket, message, LibC.MSG_DONTWAIT | LibC.MSG_NOSIGNAL);
     return bytes < 0 ? -LibC.errno() : bytes;

@@ -1,7 +1,7 @@
 package io.regionfs.net.verbs.soft;
 
 import com.ibm.disni.util.NetUtils;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.MethodType;
 import java.nio.ByteBuffer;
@@ -73,7 +73,11 @@ public final class DisniStandIns {
     MethodVisitor get = method(out, "getAddress", descriptor);
     get.visitVarInsn(Opcodes.ALOAD, 0);
     get.visitMethodInsn(
-        Opcodes.INVOKESTATIC, Type.getInternalName(Memory.class), "addressOf", descriptor, false);
+        Opcodes.INVOKESTATIC,
+        Type.getInternalName(RawMemory.class),
+        "addressOf",
+        descriptor,
+        false);
     get.visitInsn(Opcodes.LRETURN);
     end(get);
     return end(out);

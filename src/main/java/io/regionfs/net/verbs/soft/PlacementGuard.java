@@ -24,7 +24,7 @@ final class PlacementGuard {
    * registered or the connection has failed.
    */
   @SuppressWarnings("LockNotBeforeTry") // held on return
-  boolean begin(Segments into, int from, int to) {
+  boolean begin(ScatterGatherList into, int from, int to) {
     lock.lock();
     if (alive.getAsBoolean()) {
       int entered = from;
@@ -44,12 +44,12 @@ final class PlacementGuard {
     return false;
   }
 
-  void end(Segments into, int from, int to) {
+  void end(ScatterGatherList into, int from, int to) {
     leave(into, from, to);
     lock.unlock();
   }
 
-  private static void leave(Segments into, int from, int to) {
+  private static void leave(ScatterGatherList into, int from, int to) {
     for (int i = from; i < to; i++) {
       SoftMemoryRegion region = into.region[i];
       if (region != null) {

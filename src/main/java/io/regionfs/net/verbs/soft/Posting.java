@@ -4,7 +4,7 @@ import com.ibm.disni.verbs.IbvMr;
 import com.ibm.disni.verbs.IbvQPCap;
 import com.ibm.disni.verbs.IbvSendWR;
 import com.ibm.disni.verbs.IbvWC.IbvWcOpcode;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.verbs.soft.SoftReceiveQueue.Receive;
 import io.regionfs.net.verbs.soft.SoftSendQueue.Request;
 import java.io.IOException;
@@ -135,13 +135,13 @@ final class Posting {
       return;
     }
     if (inlineMemory == 0) {
-      inlineMemory = Memory.allocate(Math.max(1, (long) maxInline * sendSlots));
+      inlineMemory = RawMemory.allocate(Math.max(1, (long) maxInline * sendSlots));
     }
-    Segments segments = request.segments;
+    ScatterGatherList segments = request.segments;
     long copy = inlineMemory + (long) requests.blankIndex() * maxInline;
     long to = copy;
     for (int i = 0; i < segments.count; i++) {
-      Memory.copy(segments.address[i], to, segments.length[i]);
+      RawMemory.copy(segments.address[i], to, segments.length[i]);
       to += segments.length[i];
     }
     segments.clear();
@@ -204,7 +204,7 @@ final class Posting {
   void free() {
     closed = true;
     if (inlineMemory != 0) {
-      Memory.free(inlineMemory);
+      RawMemory.free(inlineMemory);
       inlineMemory = 0;
     }
   }

@@ -1,7 +1,7 @@
 package io.regionfs.net.verbs.soft;
 
 import io.regionfs.base.model.Errno;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.memory.MappedMemory;
 import org.jspecify.annotations.Nullable;
 
@@ -33,7 +33,7 @@ final class Receiver {
   private final ReplyPoster replies;
   private final PlacementGuard placement;
   private final Responder responder;
-  private final long buffer = Memory.allocate(BUFFER_BYTES);
+  private final long buffer = RawMemory.allocate(BUFFER_BYTES);
   private final long pieces;
   private boolean discardsAfterReset;
   private long lookedAt;
@@ -43,7 +43,7 @@ final class Receiver {
   private int limit;
 
   /** Where the payload of the current frame goes; null if it is discarded. */
-  private @Nullable Segments target;
+  private @Nullable ScatterGatherList target;
 
   private int segment;
   private int segmentOffset;
@@ -61,7 +61,7 @@ final class Receiver {
     replies = pair.replies();
     placement = pair.placement();
     responder = new Responder(pair);
-    pieces = Memory.allocate((long) (pair.maxSegments() + 1) * IOVEC_BYTES);
+    pieces = RawMemory.allocate((long) (pair.maxSegments() + 1) * IOVEC_BYTES);
   }
 
   /** Reads the available bytes. Returns false once the connection has ended. */
@@ -137,7 +137,7 @@ final class Receiver {
       position = 0;
       limit = 0;
     } else if (position > 0) {
-      Memory.copy(buffer + position, buffer, limit - position);
+      RawMemory.copy(buffer + position, buffer, limit - position);
       limit -= position;
       position = 0;
     }
@@ -152,7 +152,7 @@ final class Receiver {
 
   /** Receives payload into its target, and the beginning of the next frame into the buffer. */
   private long scatter(ByteStream stream) {
-    Segments into = target;
+    ScatterGatherList into = target;
     if (into == null) {
       throw new IllegalStateException();
     }
@@ -191,13 +191,13 @@ final class Receiver {
   }
 
   private void place(int index, long address, int bytes) {
-    Memory.putLong(pieces + (long) index * IOVEC_BYTES, address);
-    Memory.putLong(pieces + (long) index * IOVEC_BYTES + 8, bytes);
+    RawMemory.putLong(pieces + (long) index * IOVEC_BYTES, address);
+    RawMemory.putLong(pieces + (long) index * IOVEC_BYTES + 8, bytes);
   }
 
   private void advance(int bytes) {
     remaining -= bytes;
-    Segments into = target;
+    ScatterGatherList into = target;
     if (into == null) {
       return;
     }
@@ -235,7 +235,7 @@ final class Receiver {
   private boolean takePayload() {
     while (remaining > 0 && position < limit) {
       int bytes = Math.min(remaining, limit - position);
-      Segments into = target;
+      ScatterGatherList into = target;
       if (into != null) {
         int missing = Math.min(remaining, into.length[segment] - segmentOffset);
         bytes =
@@ -269,7 +269,7 @@ final class Receiver {
     return Math.min(missing, arrived) & -Long.BYTES;
   }
 
-  private boolean copy(Segments into, int bytes) {
+  private boolean copy(ScatterGatherList into, int bytes) {
     if (!placement.begin(into, segment, segment + 1)) {
       return false;
     }
@@ -279,7 +279,7 @@ final class Receiver {
       if (type == Wire.WRITE || (region != null && region.allows(SoftDevice.FILE_PAGES))) {
         return MappedMemory.copy(buffer + position, to, bytes);
       }
-      Memory.copy(buffer + position, to, bytes); // without garbage, for a program's reads
+      RawMemory.copy(buffer + position, to, bytes); // without garbage, for a program's reads
       return true;
     } finally {
       placement.end(into, segment, segment + 1);
@@ -302,7 +302,7 @@ final class Receiver {
         return;
       }
       boolean hasPayload = type == Wire.SEND || type == Wire.WRITE;
-      Segments into = responder.begin(header);
+      ScatterGatherList into = responder.begin(header);
       if (hasPayload) {
         payload(into, length);
         inFrame = responder.accepts();
@@ -312,7 +312,7 @@ final class Receiver {
     response(header);
   }
 
-  private void payload(@Nullable Segments into, int bytes) {
+  private void payload(@Nullable ScatterGatherList into, int bytes) {
     target = into;
     segment = 0;
     segmentOffset = 0;
@@ -323,7 +323,7 @@ final class Receiver {
     switch (type) {
       case Wire.ACK -> requester.acknowledged(Wire.key(header));
       case Wire.READ_DATA -> {
-        Segments into = requester.readAnswered(length);
+        ScatterGatherList into = requester.readAnswered(length);
         if (into != null) {
           payload(into, length);
           inFrame = true;
@@ -352,7 +352,7 @@ final class Receiver {
   }
 
   void free() {
-    Memory.free(buffer);
-    Memory.free(pieces);
+    RawMemory.free(buffer);
+    RawMemory.free(pieces);
   }
 }

@@ -1,6 +1,6 @@
 package io.regionfs.net.verbs.soft;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.Backoff;
 import io.regionfs.net.verbs.soft.SoftSendQueue.Request;
 import java.util.concurrent.TimeUnit;
@@ -74,7 +74,7 @@ final class Requester {
    * Returns where the bytes of the oldest READ go. Returns null and ends the connection if the
    * oldest request is no READ of this length.
    */
-  @Nullable Segments readAnswered(int bytes) {
+  @Nullable ScatterGatherList readAnswered(int bytes) {
     transmit.lock();
     try {
       Request oldest = requests.underWay();
@@ -109,12 +109,12 @@ final class Requester {
         pair.violation("unexpected result of an atomic");
         return;
       }
-      Segments into = oldest.segments;
+      ScatterGatherList into = oldest.segments;
       if (!placement.begin(into, 0, 1)) {
         pair.fail(WcStatus.LOC_PROT_ERR, false);
         return;
       }
-      Memory.putLong(into.address[0], old);
+      RawMemory.putLong(into.address[0], old);
       placement.end(into, 0, 1);
       complete(oldest, WcStatus.SUCCESS);
       pair.sendLocked();

@@ -2,7 +2,7 @@ package io.regionfs.net.verbs.soft;
 
 import com.ibm.disni.verbs.IbvMr;
 import io.regionfs.base.posix.memory.MappedMemory;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.soft.SoftReceiveQueue.Receive;
 import org.jspecify.annotations.Nullable;
 
@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 final class Responder {
   private final SoftQueuePair pair;
   private final ReplyPoster replies;
-  private final Segments single = new Segments(1);
+  private final ScatterGatherList single = new ScatterGatherList(1);
   private boolean waitsForResync;
   private boolean accepting;
 
@@ -31,7 +31,7 @@ final class Responder {
    * Begins to serve a request. Returns where its payload goes, or null if no payload is to be
    * stored.
    */
-  @Nullable Segments begin(long header) {
+  @Nullable ScatterGatherList begin(long header) {
     accepting = false;
     int flags = Wire.flags(header);
     if ((flags & Wire.FLAG_RESYNC) != 0) {
@@ -48,7 +48,7 @@ final class Responder {
     };
   }
 
-  private @Nullable Segments send(int bytes) {
+  private @Nullable ScatterGatherList send(int bytes) {
     Receive receive = pair.receiveQueue().oldest();
     if (receive == null) {
       waitsForResync = true;
@@ -67,7 +67,7 @@ final class Responder {
     return receive.segments;
   }
 
-  private @Nullable Segments write(long header, boolean immediate) {
+  private @Nullable ScatterGatherList write(long header, boolean immediate) {
     if (immediate && pair.receiveQueue().oldest() == null) {
       waitsForResync = true;
       replies.notReady();
@@ -86,7 +86,7 @@ final class Responder {
     return single;
   }
 
-  private @Nullable Segments read(long header) {
+  private @Nullable ScatterGatherList read(long header) {
     int bytes = Wire.length(header);
     SoftMemoryRegion region = null;
     long address = 0;
@@ -101,9 +101,11 @@ final class Responder {
     return null;
   }
 
-  private @Nullable Segments atomic(long header) {
+  private @Nullable ScatterGatherList atomic(long header) {
     long address = Wire.address(header);
-    if (pair.device().atomics() == Atomics.NONE || (address & 7) != 0 || Wire.length(header) != 8) {
+    if (pair.device().atomics() == AtomicCapability.NONE
+        || (address & 7) != 0
+        || Wire.length(header) != 8) {
       replies.refuse(WcStatus.REM_INV_REQ_ERR);
       return null;
     }

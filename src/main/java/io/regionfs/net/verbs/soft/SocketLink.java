@@ -4,9 +4,9 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.Architecture;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.DaemonThreads;
-import io.regionfs.net.auth.Refusal;
+import io.regionfs.net.auth.RefusalReason;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -48,8 +48,8 @@ final class SocketLink {
   private final int epoll;
   private final ReentrantLock receiving = new ReentrantLock();
   private final Receiver receiver;
-  private final long event = Memory.allocate(16);
-  private final long armEvent = Memory.allocate(16);
+  private final long event = RawMemory.allocate(16);
+  private final long armEvent = RawMemory.allocate(16);
   private volatile boolean active;
   private volatile boolean ready;
   private volatile boolean driven;
@@ -162,7 +162,7 @@ final class SocketLink {
     byte[] message = new byte[Handshake.BYTES];
     int result = receiveHandshake(message, deadline);
     if (result == Errno.EPROTO.code()) {
-      pair.connected(stream, Handshake.reject(Refusal.WRONG_CERTIFICATE.message()));
+      pair.connected(stream, Handshake.reject(RefusalReason.WRONG_CERTIFICATE.message()));
       return false;
     }
     if (result != 0) {
@@ -201,7 +201,7 @@ final class SocketLink {
 
   /** Fills the message; returns errno, 0 for success. */
   private int receiveHandshake(byte[] message, long deadline) {
-    long scratch = Memory.allocate(Handshake.BYTES);
+    long scratch = RawMemory.allocate(Handshake.BYTES);
     try {
       for (int bytes = 0; bytes < Handshake.BYTES; ) {
         int left = millisUntil(deadline);
@@ -218,10 +218,10 @@ final class SocketLink {
           return (int) -n;
         }
       }
-      Memory.get(scratch, message, 0, Handshake.BYTES);
+      RawMemory.get(scratch, message, 0, Handshake.BYTES);
       return 0;
     } finally {
-      Memory.free(scratch);
+      RawMemory.free(scratch);
     }
   }
 
@@ -242,7 +242,7 @@ final class SocketLink {
       if (C.epoll_wait(epoll, event, 1, -1) <= 0) {
         continue;
       }
-      int happened = Memory.getInt(event);
+      int happened = RawMemory.getInt(event);
       if ((happened & LibC.EPOLLOUT) != 0) {
         pair.flush();
       }
@@ -348,8 +348,8 @@ final class SocketLink {
   }
 
   private void watch() throws IOException {
-    Memory.putInt(event, 0);
-    Memory.putLong(event + Architecture.EPOLL_EVENT_DATA, 0);
+    RawMemory.putInt(event, 0);
+    RawMemory.putLong(event + Architecture.EPOLL_EVENT_DATA, 0);
     TcpSocket.check(C.epoll_ctl(epoll, LibC.EPOLL_CTL_ADD, socket, event), "epoll_ctl");
   }
 
@@ -367,8 +367,8 @@ final class SocketLink {
     }
     if (wanted != armed) {
       armed = wanted;
-      Memory.putInt(armEvent, wanted);
-      Memory.putLong(armEvent + Architecture.EPOLL_EVENT_DATA, 0);
+      RawMemory.putInt(armEvent, wanted);
+      RawMemory.putLong(armEvent + Architecture.EPOLL_EVENT_DATA, 0);
       C.epoll_ctl(epoll, LibC.EPOLL_CTL_MOD, socket, armEvent);
     }
   }
@@ -414,8 +414,8 @@ final class SocketLink {
     closed = true;
     C.close(epoll);
     stream.close();
-    Memory.free(event);
-    Memory.free(armEvent);
+    RawMemory.free(event);
+    RawMemory.free(armEvent);
     receiver.free();
   }
 }

@@ -3,7 +3,7 @@ package io.regionfs.net.verbs.soft;
 import com.ibm.disni.verbs.RdmaCmEvent;
 import com.ibm.disni.verbs.RdmaCmId;
 import com.ibm.disni.verbs.RdmaConnParam;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.auth.cm.PrivateData;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
@@ -22,8 +22,8 @@ final class SoftCmEvent extends RdmaCmEvent implements PrivateData.Carrier {
     this.privateBytes = privateBytes;
     RdmaConnParam parameters = new RdmaConnParam();
     if (privateBytes.length > 0) {
-      privateData = Memory.allocate(privateBytes.length);
-      Memory.put(privateData, privateBytes, 0, privateBytes.length);
+      privateData = RawMemory.allocate(privateBytes.length);
+      RawMemory.put(privateData, privateBytes, 0, privateBytes.length);
       parameters.setPrivate_data(privateData);
       parameters.setPrivate_data_len((byte) privateBytes.length);
     }
@@ -39,7 +39,7 @@ final class SoftCmEvent extends RdmaCmEvent implements PrivateData.Carrier {
     if (privateData != 0) {
       conn.setPrivate_data(0);
       conn.setPrivate_data_len((byte) 0);
-      Memory.free(privateData);
+      RawMemory.free(privateData);
       privateData = 0;
     }
   }

@@ -4,7 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.ibm.disni.verbs.IbvCompChannel;
 import com.ibm.disni.verbs.IbvContext;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Arrays;
@@ -30,7 +30,7 @@ final class SoftCompletionChannel extends IbvCompChannel {
 
   /** The working memory of one waiting thread. */
   private final class Waiter {
-    final long polled = Memory.allocate((long) (MAX_DRIVEN + 1) * POLLFD_BYTES + 8);
+    final long polled = RawMemory.allocate((long) (MAX_DRIVEN + 1) * POLLFD_BYTES + 8);
     final @Nullable SocketLink[] driven = new SocketLink[MAX_DRIVEN];
     final BriefPolling polling = new BriefPolling();
 
@@ -105,7 +105,7 @@ final class SoftCompletionChannel extends IbvCompChannel {
   @GuardedBy("this")
   private void wakeOne() {
     Waiter scratch = idle.isEmpty() ? new Waiter() : idle.pop();
-    Memory.putLong(scratch.polled, 1);
+    RawMemory.putLong(scratch.polled, 1);
     C.write(wake, scratch.polled, 8);
     idle.push(scratch);
   }
@@ -249,12 +249,12 @@ final class SoftCompletionChannel extends IbvCompChannel {
       return true;
     }
     boolean steady = true;
-    if (Memory.getShort(set + 6) != 0) {
+    if (RawMemory.getShort(set + 6) != 0) {
       C.read(wake, set + (long) (MAX_DRIVEN + 1) * POLLFD_BYTES, 8);
     }
     for (int i = 0; i < waiter.count; i++) {
       SocketLink link = waiter.driven[i];
-      if (link != null && Memory.getShort(set + (long) (i + 1) * POLLFD_BYTES + 6) != 0) {
+      if (link != null && RawMemory.getShort(set + (long) (i + 1) * POLLFD_BYTES + 6) != 0) {
         steady &= link.progressDriven();
       }
     }
@@ -278,8 +278,8 @@ final class SoftCompletionChannel extends IbvCompChannel {
   }
 
   private static void watch(long pollfd, int fd) {
-    Memory.putInt(pollfd, fd);
-    Memory.putInt(pollfd + 4, LibC.POLLIN);
+    RawMemory.putInt(pollfd, fd);
+    RawMemory.putInt(pollfd + 4, LibC.POLLIN);
   }
 
   /** Destroys the channel. Waiting threads get an exception. */
@@ -302,7 +302,7 @@ final class SoftCompletionChannel extends IbvCompChannel {
   private void closeNow() {
     C.close(wake);
     for (Waiter waiter : idle) {
-      Memory.free(waiter.polled);
+      RawMemory.free(waiter.polled);
     }
     idle.clear();
   }

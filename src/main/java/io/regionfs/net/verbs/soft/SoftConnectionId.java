@@ -5,7 +5,7 @@ import com.ibm.disni.verbs.RdmaCmEvent.EventType;
 import com.ibm.disni.verbs.RdmaCmId;
 import com.ibm.disni.verbs.RdmaConnParam;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.auth.cm.PrivateData;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -166,7 +166,7 @@ final class SoftConnectionId extends RdmaCmId
     }
     byte[] data = new byte[bytes];
     if (bytes > 0) {
-      Memory.get(parameters.getPrivate_data(), data, 0, bytes);
+      RawMemory.get(parameters.getPrivate_data(), data, 0, bytes);
     }
     int number = requirePair().getQp_num();
     int depth = device().options().readDepth();

@@ -5,9 +5,9 @@ import com.ibm.disni.verbs.IbvContext;
 import com.ibm.disni.verbs.IbvMr;
 import com.ibm.disni.verbs.IbvPd;
 import com.ibm.disni.verbs.RdmaProvider;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.DaemonThreads;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.DeviceLimits;
 import java.io.IOException;
 import java.nio.ByteOrder;
@@ -104,8 +104,8 @@ public class SoftDevice {
     return DeviceLimits.TCP;
   }
 
-  public Atomics atomics() {
-    return Atomics.GLOBAL;
+  public AtomicCapability atomics() {
+    return AtomicCapability.GLOBAL;
   }
 
   /**
@@ -144,8 +144,8 @@ public class SoftDevice {
   long atomically(long header, long address) {
     long operand = Wire.operand(header);
     return Wire.type(header) == Wire.FETCH_AND_ADD
-        ? Memory.getAndAddLong(address, operand)
-        : Memory.compareAndExchangeLong(address, operand, Wire.swap(header));
+        ? RawMemory.getAndAddLong(address, operand)
+        : RawMemory.compareAndExchangeLong(address, operand, Wire.swap(header));
   }
 
   MemoryTable memory() {

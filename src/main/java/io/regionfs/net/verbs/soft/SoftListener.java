@@ -5,11 +5,11 @@ import com.ibm.disni.verbs.RdmaCmEvent.EventType;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.Architecture;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.Threads;
 import io.regionfs.base.threads.DaemonThreads;
-import io.regionfs.net.auth.Refusal;
 import io.regionfs.net.auth.RefusalLog;
+import io.regionfs.net.auth.RefusalReason;
 import io.regionfs.net.auth.tls.Encryption;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -66,7 +66,7 @@ final class SoftListener {
   private final int epoll;
   private final int wake;
   private final Thread thread;
-  private final long events = Memory.allocate(EVENTS * EVENT_BYTES + Handshake.BYTES);
+  private final long events = RawMemory.allocate(EVENTS * EVENT_BYTES + Handshake.BYTES);
   private final Map<Integer, Stranger> strangers = new LinkedHashMap<>();
   private final @Nullable Encryption encryption;
   private final RefusalLog refusals;
@@ -88,11 +88,11 @@ final class SoftListener {
   }
 
   private void watch(int fd) throws IOException {
-    long event = Memory.allocate(EVENT_BYTES);
-    Memory.putInt(event, LibC.EPOLLIN);
-    Memory.putLong(event + Architecture.EPOLL_EVENT_DATA, fd);
+    long event = RawMemory.allocate(EVENT_BYTES);
+    RawMemory.putInt(event, LibC.EPOLLIN);
+    RawMemory.putLong(event + Architecture.EPOLL_EVENT_DATA, fd);
     int result = C.epoll_ctl(epoll, LibC.EPOLL_CTL_ADD, fd, event);
-    Memory.free(event);
+    RawMemory.free(event);
     TcpSocket.check(result, "epoll_ctl");
   }
 
@@ -100,7 +100,7 @@ final class SoftListener {
     while (!closed) {
       int ready = C.epoll_wait(epoll, events, EVENTS, strangers.isEmpty() ? -1 : 100);
       for (int i = 0; i < ready && !closed; i++) {
-        int fd = Memory.getInt(events + (long) i * EVENT_BYTES + Architecture.EPOLL_EVENT_DATA);
+        int fd = RawMemory.getInt(events + (long) i * EVENT_BYTES + Architecture.EPOLL_EVENT_DATA);
         if (fd == socket) {
           acceptAll();
         } else if (fd != wake) {
@@ -113,7 +113,7 @@ final class SoftListener {
     C.close(socket);
     C.close(epoll);
     C.close(wake);
-    Memory.free(events);
+    RawMemory.free(events);
   }
 
   private void acceptAll() {
@@ -160,14 +160,14 @@ final class SoftListener {
           hangUp(fd);
           return;
         }
-        Memory.get(scratch, stranger.received, stranger.bytes, (int) n);
+        RawMemory.get(scratch, stranger.received, stranger.bytes, (int) n);
         stranger.bytes += (int) n;
       }
       strangers.remove(fd);
       C.epoll_ctl(epoll, LibC.EPOLL_CTL_DEL, fd, 0);
       introduce(stream, stranger.received);
     } catch (SSLException e) {
-      refused(fd, Refusal.WRONG_CERTIFICATE);
+      refused(fd, RefusalReason.WRONG_CERTIFICATE);
       hangUp(fd);
     } catch (IOException e) {
       LOG.debug("no connection: {}", e.getMessage());
@@ -184,7 +184,7 @@ final class SoftListener {
       if (n < 0 && LibC.errno() == Errno.EAGAIN.code()) {
         return null;
       }
-      if (n == 1 && Memory.getByte(scratch) == Encryption.FIRST_BYTE) {
+      if (n == 1 && RawMemory.getByte(scratch) == Encryption.FIRST_BYTE) {
         stream = ByteStream.server(fd, encryption);
       }
     }
@@ -195,7 +195,7 @@ final class SoftListener {
     return stream;
   }
 
-  private void refused(int fd, Refusal reason) {
+  private void refused(int fd, RefusalReason reason) {
     try {
       refusals.refused(TcpSocket.peerAddress(fd).getAddress(), reason);
     } catch (IOException e) {
@@ -204,7 +204,7 @@ final class SoftListener {
   }
 
   /** Tells a peer in the clear that only one end encrypts. */
-  private void refuse(ByteStream stream, Refusal reason) {
+  private void refuse(ByteStream stream, RefusalReason reason) {
     refused(stream.socket(), reason);
     stream.sendAll(Handshake.reject(reason.message()).encode());
     long scratch = events + (long) EVENTS * EVENT_BYTES;
@@ -217,7 +217,7 @@ final class SoftListener {
   private void introduce(ByteStream stream, byte[] message) {
     try {
       if (encryption == null && message[0] == Encryption.FIRST_BYTE) {
-        refuse(stream, Refusal.ENCRYPTED);
+        refuse(stream, RefusalReason.ENCRYPTED);
         return;
       }
       Handshake request = Handshake.decode(message);
@@ -225,7 +225,7 @@ final class SoftListener {
         throw new IOException("expected a connection request");
       }
       if (encryption != null && !stream.isEncrypted()) {
-        refuse(stream, Refusal.PLAIN);
+        refuse(stream, RefusalReason.PLAIN);
         return;
       }
       IbvContext context = id.getVerbs();
@@ -264,10 +264,10 @@ final class SoftListener {
   /** Ends the thread. It closes the sockets whose handshake is not complete. */
   void close() {
     closed = true;
-    long one = Memory.allocate(8);
-    Memory.putLong(one, 1);
+    long one = RawMemory.allocate(8);
+    RawMemory.putLong(one, 1);
     C.write(wake, one, 8);
-    Memory.free(one);
+    RawMemory.free(one);
     if (Thread.currentThread() != thread) {
       Threads.joinUninterruptibly(thread);
     }

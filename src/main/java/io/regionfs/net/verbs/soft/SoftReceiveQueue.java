@@ -20,10 +20,10 @@ final class SoftReceiveQueue {
     int immediate;
     boolean withImmediate;
     boolean solicited;
-    final Segments segments;
+    final ScatterGatherList segments;
 
     Receive(int maxSegments) {
-      segments = new Segments(maxSegments);
+      segments = new ScatterGatherList(maxSegments);
     }
   }
 

@@ -5,7 +5,7 @@ import com.ibm.disni.verbs.SVCDeregMr;
 import com.ibm.disni.verbs.SVCRegMr;
 import io.regionfs.base.posix.KernelPage;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.Syscalls;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
@@ -82,7 +82,7 @@ final class SoftRegistration extends SVCRegMr {
   private void requireMapped() throws IOException {
     long first = address & -KernelPage.BYTES;
     long end = address + length;
-    long residence = Memory.allocate(PAGES_AT_A_TIME);
+    long residence = RawMemory.allocate(PAGES_AT_A_TIME);
     try {
       for (long at = first; at < end; at += (long) PAGES_AT_A_TIME * KernelPage.BYTES) {
         long bytes = Math.min(end - at, (long) PAGES_AT_A_TIME * KernelPage.BYTES);
@@ -91,7 +91,7 @@ final class SoftRegistration extends SVCRegMr {
         }
       }
     } finally {
-      Memory.free(residence);
+      RawMemory.free(residence);
     }
   }
 

@@ -30,10 +30,10 @@ final class SoftSendQueue {
     /** Its position among all requests and answers that this host sends on the connection. */
     long stamp;
 
-    final Segments segments;
+    final ScatterGatherList segments;
 
     public Request(int maxSegments) {
-      segments = new Segments(maxSegments);
+      segments = new ScatterGatherList(maxSegments);
     }
 
     boolean isRead() {

@@ -16,7 +16,7 @@ import com.ibm.disni.verbs.SVCPostRecv;
 import com.ibm.disni.verbs.SVCPostSend;
 import com.ibm.disni.verbs.SVCRegMr;
 import com.ibm.disni.verbs.SVCReqNotify;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -53,7 +53,7 @@ final class SoftVerbs extends RdmaVerbs {
 
   @Override
   public SVCRegMr regMr(IbvPd domain, ByteBuffer buffer, int access) throws IOException {
-    long address = Memory.addressOf(buffer);
+    long address = RawMemory.addressOf(buffer);
     return new SoftRegistration(
         (SoftProtectionDomain) domain, address, address, buffer.capacity(), access, buffer);
   }

@@ -2,7 +2,7 @@ package io.regionfs.net.verbs.soft;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.io.IOException;
 import java.net.Inet4Address;
 import java.net.Inet6Address;
@@ -69,7 +69,7 @@ final class TcpSocket {
     try {
       check(C.bind(fd, raw, ADDRESS_BYTES), "bind to " + address);
     } finally {
-      Memory.free(raw);
+      RawMemory.free(raw);
     }
   }
 
@@ -96,24 +96,24 @@ final class TcpSocket {
       if (!await(fd, LibC.POLLOUT, timeoutMillis)) {
         return 110;
       }
-      Memory.putInt(raw, 0);
-      Memory.putInt(raw + 4, 4);
+      RawMemory.putInt(raw, 0);
+      RawMemory.putInt(raw + 4, 4);
       check(C.getsockopt(fd, SOL_SOCKET, SO_ERROR, raw, raw + 4), "getsockopt");
-      return Memory.getInt(raw);
+      return RawMemory.getInt(raw);
     } finally {
-      Memory.free(raw);
+      RawMemory.free(raw);
     }
   }
 
   /** Waits until the socket is ready or has failed; false after the timeout. */
   static boolean await(int fd, int events, int timeoutMillis) {
     long deadline = System.nanoTime() + timeoutMillis * 1_000_000L;
-    long raw = Memory.allocate(8);
+    long raw = RawMemory.allocate(8);
     try {
       for (; ; ) {
         long left = Math.max(0, (deadline - System.nanoTime() + 999_999) / 1_000_000);
-        Memory.putInt(raw, fd);
-        Memory.putInt(raw + 4, events);
+        RawMemory.putInt(raw, fd);
+        RawMemory.putInt(raw + 4, events);
         int ready = C.poll(raw, 1, (int) left);
         if (ready > 0) {
           return true;
@@ -123,7 +123,7 @@ final class TcpSocket {
         }
       }
     } finally {
-      Memory.free(raw);
+      RawMemory.free(raw);
     }
   }
 
@@ -146,12 +146,12 @@ final class TcpSocket {
 
   private static boolean useCongestionControl(int fd, String name) {
     byte[] text = name.getBytes(StandardCharsets.US_ASCII);
-    long raw = Memory.allocate(text.length);
+    long raw = RawMemory.allocate(text.length);
     try {
-      Memory.put(raw, text, 0, text.length);
+      RawMemory.put(raw, text, 0, text.length);
       return C.setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, raw, text.length) == 0;
     } finally {
-      Memory.free(raw);
+      RawMemory.free(raw);
     }
   }
 
@@ -166,11 +166,11 @@ final class TcpSocket {
 
   /** Has the kernel discard what is not sent yet when the socket is closed, also by a crash. */
   static void resetWhenClosed(int fd) {
-    long raw = Memory.allocate(8);
-    Memory.putInt(raw, 1);
-    Memory.putInt(raw + 4, 0);
+    long raw = RawMemory.allocate(8);
+    RawMemory.putInt(raw, 1);
+    RawMemory.putInt(raw + 4, 0);
     C.setsockopt(fd, SOL_SOCKET, SO_LINGER, raw, 8);
-    Memory.free(raw);
+    RawMemory.free(raw);
   }
 
   /** Whether the connection has been reset. What had arrived before can still be read then. */
@@ -183,12 +183,12 @@ final class TcpSocket {
    * sent.
    */
   static boolean sendAll(int fd, byte[] message) {
-    long raw = Memory.allocate(message.length);
+    long raw = RawMemory.allocate(message.length);
     try {
-      Memory.put(raw, message, 0, message.length);
+      RawMemory.put(raw, message, 0, message.length);
       return C.send(fd, raw, message.length, LibC.MSG_NOSIGNAL) == message.length;
     } finally {
-      Memory.free(raw);
+      RawMemory.free(raw);
     }
   }
 
@@ -201,51 +201,51 @@ final class TcpSocket {
   }
 
   private static InetSocketAddress address(int fd, boolean local) throws IOException {
-    long raw = Memory.allocate(ADDRESS_BYTES + 8);
+    long raw = RawMemory.allocate(ADDRESS_BYTES + 8);
     try {
-      Memory.putInt(raw + ADDRESS_BYTES, ADDRESS_BYTES);
+      RawMemory.putInt(raw + ADDRESS_BYTES, ADDRESS_BYTES);
       int result =
           local
               ? C.getsockname(fd, raw, raw + ADDRESS_BYTES)
               : C.getpeername(fd, raw, raw + ADDRESS_BYTES);
       check(result, "socket address");
-      boolean ip6 = Memory.getShort(raw) == AF_INET6;
+      boolean ip6 = RawMemory.getShort(raw) == AF_INET6;
       byte[] ip = new byte[ip6 ? 16 : 4];
-      Memory.get(raw + (ip6 ? IP6_AT : 4), ip, 0, ip.length);
-      int port = Short.reverseBytes(Memory.getShort(raw + 2)) & 0xffff;
+      RawMemory.get(raw + (ip6 ? IP6_AT : 4), ip, 0, ip.length);
+      int port = Short.reverseBytes(RawMemory.getShort(raw + 2)) & 0xffff;
       // Java makes an Inet4Address of a mapped one.
       return new InetSocketAddress(InetAddress.getByAddress(ip), port);
     } finally {
-      Memory.free(raw);
+      RawMemory.free(raw);
     }
   }
 
   private static long toRaw(InetSocketAddress address) {
-    long raw = Memory.allocate(ADDRESS_BYTES);
-    Memory.fill(raw, ADDRESS_BYTES, (byte) 0);
-    Memory.putShort(raw, (short) (IP6 ? AF_INET6 : LibC.AF_INET));
-    Memory.putShort(raw + 2, Short.reverseBytes((short) address.getPort()));
+    long raw = RawMemory.allocate(ADDRESS_BYTES);
+    RawMemory.fill(raw, ADDRESS_BYTES, (byte) 0);
+    RawMemory.putShort(raw, (short) (IP6 ? AF_INET6 : LibC.AF_INET));
+    RawMemory.putShort(raw + 2, Short.reverseBytes((short) address.getPort()));
     byte[] ip = address.getAddress().getAddress();
     if (!IP6) {
-      Memory.put(raw + 4, ip, 0, ip.length);
+      RawMemory.put(raw + 4, ip, 0, ip.length);
       return raw;
     }
     if (address.getAddress() instanceof Inet6Address six) {
-      Memory.putInt(raw + SCOPE_AT, six.getScopeId());
+      RawMemory.putInt(raw + SCOPE_AT, six.getScopeId());
     } else if (!address.getAddress().isAnyLocalAddress()) {
-      Memory.putShort(raw + IP6_AT + 10, (short) -1); // ::ffff:a.b.c.d
+      RawMemory.putShort(raw + IP6_AT + 10, (short) -1); // ::ffff:a.b.c.d
     }
-    Memory.put(raw + IP6_AT + 16 - ip.length, ip, 0, ip.length);
+    RawMemory.put(raw + IP6_AT + 16 - ip.length, ip, 0, ip.length);
     return raw;
   }
 
   private static void option(int fd, int level, int name, int value) throws IOException {
-    long raw = Memory.allocate(4);
+    long raw = RawMemory.allocate(4);
     try {
-      Memory.putInt(raw, value);
+      RawMemory.putInt(raw, value);
       check(C.setsockopt(fd, level, name, raw, 4), "setsockopt");
     } finally {
-      Memory.free(raw);
+      RawMemory.free(raw);
     }
   }
 

@@ -2,9 +2,9 @@ package io.regionfs.net.verbs.soft;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.memory.MappedMemory;
-import io.regionfs.net.auth.Refusal;
+import io.regionfs.net.auth.RefusalReason;
 import io.regionfs.net.auth.tls.Encryption;
 import java.io.EOFException;
 import java.io.IOException;
@@ -90,7 +90,8 @@ final class TlsSession {
       LOG.debug("TLS handshake failed", e);
       sendAlert();
       if (client) {
-        throw new RejectedHandshakeException(Handshake.reject(Refusal.WRONG_CERTIFICATE.message()));
+        throw new RejectedHandshakeException(
+            Handshake.reject(RefusalReason.WRONG_CERTIFICATE.message()));
       }
       throw e;
     }
@@ -189,7 +190,7 @@ final class TlsSession {
 
   private static ByteBuffer enlarged(ByteBuffer small, int bytes) {
     ByteBuffer large = ByteBuffer.allocateDirect(bytes).put(small).flip();
-    Memory.free(small);
+    RawMemory.free(small);
     return large;
   }
 
@@ -213,8 +214,8 @@ final class TlsSession {
     long taken = 0;
     for (int i = 0; i < count; i++) {
       long piece = pieces + 16L * i;
-      int length = (int) Memory.getLong(piece + 8);
-      long n = receive(Memory.getLong(piece), length, taken == 0);
+      int length = (int) RawMemory.getLong(piece + 8);
+      long n = receive(RawMemory.getLong(piece), length, taken == 0);
       if (n <= 0) {
         return taken > 0 ? taken : n;
       }
@@ -240,7 +241,7 @@ final class TlsSession {
       }
       int n = Math.min(bytes - taken, decrypted.remaining());
       if (!MappedMemory.copy(
-          Memory.addressOf(decrypted) + decrypted.position(), buffer + taken, n)) {
+          RawMemory.addressOf(decrypted) + decrypted.position(), buffer + taken, n)) {
         return taken > 0 ? taken : -Errno.EFAULT.code();
       }
       decrypted.position(decrypted.position() + n);
@@ -283,7 +284,7 @@ final class TlsSession {
     long n =
         C.recv(
             socket,
-            Memory.addressOf(received) + received.position(),
+            RawMemory.addressOf(received) + received.position(),
             received.remaining(),
             LibC.MSG_DONTWAIT);
     int errno = n < 0 ? LibC.errno() : 0;
@@ -329,11 +330,11 @@ final class TlsSession {
     collected.clear();
     try {
       for (long i = 0; i < count; i++) {
-        long from = Memory.getLong(pieces + 16 * i);
-        long left = Memory.getLong(pieces + 16 * i + 8);
+        long from = RawMemory.getLong(pieces + 16 * i);
+        long left = RawMemory.getLong(pieces + 16 * i + 8);
         while (left > 0 && encrypted.remaining() >= RECORD_BYTES) {
           int n = (int) Math.min(left, collected.remaining());
-          if (!MappedMemory.copy(from, Memory.addressOf(collected) + collected.position(), n)) {
+          if (!MappedMemory.copy(from, RawMemory.addressOf(collected) + collected.position(), n)) {
             return Errno.EFAULT.code();
           }
           collected.position(collected.position() + n);
@@ -370,7 +371,7 @@ final class TlsSession {
   /** Sends what is encrypted. Returns errno. */
   private int flush() {
     while (encrypted.hasRemaining()) {
-      long from = Memory.addressOf(encrypted) + encrypted.position();
+      long from = RawMemory.addressOf(encrypted) + encrypted.position();
       long n = C.send(socket, from, encrypted.remaining(), LibC.MSG_DONTWAIT | LibC.MSG_NOSIGNAL);
       if (n < 0) {
         return LibC.errno();
@@ -395,9 +396,9 @@ final class TlsSession {
 
   void free() {
     Encryption.release(engine);
-    Memory.free(received);
-    Memory.free(decrypted);
-    Memory.free(collected);
-    Memory.free(encrypted);
+    RawMemory.free(received);
+    RawMemory.free(decrypted);
+    RawMemory.free(collected);
+    RawMemory.free(encrypted);
   }
 }

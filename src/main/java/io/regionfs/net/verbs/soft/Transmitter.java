@@ -2,7 +2,7 @@ package io.regionfs.net.verbs.soft;
 
 import com.ibm.disni.verbs.IbvSendWR;
 import io.regionfs.base.model.Errno;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.verbs.soft.Responses.Response;
 import io.regionfs.net.verbs.soft.SoftSendQueue.Request;
 import java.util.concurrent.locks.Condition;
@@ -31,9 +31,9 @@ final class Transmitter {
   private int readDepth;
   final Responses responses;
 
-  private final long message = Memory.allocate(MSGHDR_BYTES);
-  private final long pieces = Memory.allocate((long) MAX_PIECES * IOVEC_BYTES);
-  private final long headers = Memory.allocate((long) MAX_FRAMES * Wire.HEADER_BYTES);
+  private final long message = RawMemory.allocate(MSGHDR_BYTES);
+  private final long pieces = RawMemory.allocate((long) MAX_PIECES * IOVEC_BYTES);
+  private final long headers = RawMemory.allocate((long) MAX_FRAMES * Wire.HEADER_BYTES);
   private final @Nullable SoftMemoryRegion[] regions = new SoftMemoryRegion[MAX_PIECES];
 
   private final AnswerCopies copies = new AnswerCopies();
@@ -45,9 +45,9 @@ final class Transmitter {
    * The bytes that answer a READ. {@link #payload} is either this or the data of a request, as long
    * as part of it is not in the list of pieces yet.
    */
-  private final Segments answer = new Segments(1);
+  private final ScatterGatherList answer = new ScatterGatherList(1);
 
-  private @Nullable Segments payload;
+  private @Nullable ScatterGatherList payload;
   private @Nullable Request payloadOf;
   private boolean gatheredRequests;
   private int segment;
@@ -73,7 +73,7 @@ final class Transmitter {
     this.requests = requests;
     this.readDepth = readDepth;
     responses = new Responses(readDepth);
-    Memory.fill(message, MSGHDR_BYTES, (byte) 0);
+    RawMemory.fill(message, MSGHDR_BYTES, (byte) 0);
   }
 
   /** Limits the number of READs under way to what the peer serves at once. */
@@ -181,8 +181,8 @@ final class Transmitter {
    * as a negative number.
    */
   private long send(ByteStream stream, boolean releases) {
-    Memory.putLong(message + 16, pieces + (long) firstPiece * IOVEC_BYTES);
-    Memory.putLong(message + 24, pieceCount - firstPiece);
+    RawMemory.putLong(message + 16, pieces + (long) firstPiece * IOVEC_BYTES);
+    RawMemory.putLong(message + 24, pieceCount - firstPiece);
     if (releases) {
       sending = true;
       transmit.unlock();
@@ -229,10 +229,10 @@ final class Transmitter {
     long left = bytes;
     while (left > 0) {
       long piece = pieces + (long) firstPiece * IOVEC_BYTES;
-      long length = Memory.getLong(piece + 8);
+      long length = RawMemory.getLong(piece + 8);
       if (left < length) {
-        Memory.putLong(piece, Memory.getLong(piece) + left);
-        Memory.putLong(piece + 8, length - left);
+        RawMemory.putLong(piece, RawMemory.getLong(piece) + left);
+        RawMemory.putLong(piece + 8, length - left);
         return;
       }
       left -= length;
@@ -268,8 +268,8 @@ final class Transmitter {
 
   private void place(long address, long bytes, @Nullable SoftMemoryRegion region) {
     long piece = pieces + (long) pieceCount * IOVEC_BYTES;
-    Memory.putLong(piece, address);
-    Memory.putLong(piece + 8, bytes);
+    RawMemory.putLong(piece, address);
+    RawMemory.putLong(piece + 8, bytes);
     regions[pieceCount++] = region;
   }
 
@@ -291,7 +291,7 @@ final class Transmitter {
   }
 
   private long placePayload(long room) {
-    Segments from = payload;
+    ScatterGatherList from = payload;
     if (from == null) {
       return 0;
     }
@@ -313,7 +313,7 @@ final class Transmitter {
     return placed;
   }
 
-  private void begin(Segments from, @Nullable Request request) {
+  private void begin(ScatterGatherList from, @Nullable Request request) {
     payload = from.count == 0 ? null : from;
     payloadOf = from.count == 0 ? null : request;
     segment = 0;
@@ -422,9 +422,9 @@ final class Transmitter {
   }
 
   void free() {
-    Memory.free(message);
-    Memory.free(pieces);
-    Memory.free(headers);
+    RawMemory.free(message);
+    RawMemory.free(pieces);
+    RawMemory.free(headers);
     copies.free();
   }
 }

@@ -1,6 +1,6 @@
 package io.regionfs.net.verbs.soft;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 
 /**
  * The frames of an established connection. Each is a header of 40 bytes, little-endian, and for
@@ -66,74 +66,74 @@ final class Wire {
   private Wire() {}
 
   static void clear(long header) {
-    Memory.fill(header, HEADER_BYTES, (byte) 0);
+    RawMemory.fill(header, HEADER_BYTES, (byte) 0);
   }
 
   static int type(long header) {
-    return Memory.getByte(header) & 0xff;
+    return RawMemory.getByte(header) & 0xff;
   }
 
   static void type(long header, int value) {
-    Memory.putByte(header, (byte) value);
+    RawMemory.putByte(header, (byte) value);
   }
 
   static int flags(long header) {
-    return Memory.getByte(header + 1) & 0xff;
+    return RawMemory.getByte(header + 1) & 0xff;
   }
 
   static void flags(long header, int value) {
-    Memory.putByte(header + 1, (byte) value);
+    RawMemory.putByte(header + 1, (byte) value);
   }
 
   static int reserved(long header) {
-    return Memory.getShort(header + 2);
+    return RawMemory.getShort(header + 2);
   }
 
   static int length(long header) {
-    return Memory.getInt(header + 4);
+    return RawMemory.getInt(header + 4);
   }
 
   static void length(long header, int value) {
-    Memory.putInt(header + 4, value);
+    RawMemory.putInt(header + 4, value);
   }
 
   static long address(long header) {
-    return Memory.getLong(header + 8);
+    return RawMemory.getLong(header + 8);
   }
 
   static void address(long header, long value) {
-    Memory.putLong(header + 8, value);
+    RawMemory.putLong(header + 8, value);
   }
 
   static int key(long header) {
-    return Memory.getInt(header + 16);
+    return RawMemory.getInt(header + 16);
   }
 
   static void key(long header, int value) {
-    Memory.putInt(header + 16, value);
+    RawMemory.putInt(header + 16, value);
   }
 
   static int immediate(long header) {
-    return Memory.getInt(header + 20);
+    return RawMemory.getInt(header + 20);
   }
 
   static void immediate(long header, int value) {
-    Memory.putInt(header + 20, value);
+    RawMemory.putInt(header + 20, value);
   }
 
   static long operand(long header) {
-    return Memory.getLong(header + 24);
+    return RawMemory.getLong(header + 24);
   }
 
   static void operand(long header, long value) {
-    Memory.putLong(header + 24, value);
+    RawMemory.putLong(header + 24, value);
   }
 
   static long swap(long header) {
-    return Memory.getLong(header + 32);
+    return RawMemory.getLong(header + 32);
   }
 
   static void swap(long header, long value) {
-    Memory.putLong(header + 32, value);
+    RawMemory.putLong(header + 32, value);
   }
 }

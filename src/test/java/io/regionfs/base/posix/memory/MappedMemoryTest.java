@@ -3,7 +3,7 @@ package io.regionfs.base.posix.memory;
 import static io.regionfs.base.posix.memory.ShortenedMapping.PAGE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.junit.jupiter.api.Test;
@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 class MappedMemoryTest {
   @Test
   void aMissingPageIsReportedAtOnceByInterpretedAndCompiledCode() throws IOException {
-    long other = Memory.allocate(2L * PAGE);
+    long other = RawMemory.allocate(2L * PAGE);
     try (ShortenedMapping mapping = new ShortenedMapping()) {
       long present = mapping.address();
       long missing = present + PAGE;
@@ -32,17 +32,17 @@ class MappedMemoryTest {
         assertThat(all).isTrue();
       }
     } finally {
-      Memory.free(other);
+      RawMemory.free(other);
     }
   }
 
   @Test
   void mappingsOfFilesAreToldFromOtherBuffers() throws IOException {
     try (ShortenedMapping mapping = new ShortenedMapping()) {
-      assertThat(Memory.isMapped(mapping.buffer())).isTrue();
-      assertThat(Memory.isMapped(mapping.buffer().slice(8, 8).asReadOnlyBuffer())).isTrue();
+      assertThat(RawMemory.isMapped(mapping.buffer())).isTrue();
+      assertThat(RawMemory.isMapped(mapping.buffer().slice(8, 8).asReadOnlyBuffer())).isTrue();
     }
-    assertThat(Memory.isMapped(ByteBuffer.allocateDirect(8))).isFalse();
-    assertThat(Memory.isMapped(ByteBuffer.allocate(8))).isFalse();
+    assertThat(RawMemory.isMapped(ByteBuffer.allocateDirect(8))).isFalse();
+    assertThat(RawMemory.isMapped(ByteBuffer.allocate(8))).isFalse();
   }
 }

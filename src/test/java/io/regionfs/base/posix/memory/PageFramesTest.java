@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.posix.KernelPage;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import org.junit.jupiter.api.Test;
 
 class PageFramesTest {
@@ -21,7 +21,7 @@ class PageFramesTest {
     int protection = LibC.PROT_READ | LibC.PROT_WRITE;
     long memory = C.mmap(0, BYTES, protection, LibC.MAP_SHARED | LibC.MAP_ANONYMOUS, -1, 0);
     try (PageFrames frames = new PageFrames()) {
-      Memory.fill(memory, BYTES, (byte) 1);
+      RawMemory.fill(memory, BYTES, (byte) 1);
       // Only the last pages are compared: the kernel may move pages that nothing pins.
       long last = memory + BYTES - 2 * PAGE;
       long before = frames.fingerprint(last, PAGE + 1);

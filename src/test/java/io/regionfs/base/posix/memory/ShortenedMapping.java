@@ -1,7 +1,7 @@
 package io.regionfs.base.posix.memory;
 
 import io.regionfs.base.posix.KernelPage;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.io.IOException;
 import java.nio.MappedByteBuffer;
 import java.nio.channels.FileChannel;
@@ -33,11 +33,11 @@ public final class ShortenedMapping implements AutoCloseable {
   }
 
   public long address() {
-    return Memory.addressOf(buffer);
+    return RawMemory.addressOf(buffer);
   }
 
   @Override
   public void close() {
-    Memory.free(buffer);
+    RawMemory.free(buffer);
   }
 }

@@ -3,7 +3,7 @@ package io.regionfs.copy.archive.snapshot;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.copy.archive.Exclusions;
@@ -51,7 +51,7 @@ class TreeSnapshotTest {
     FutureTask<Boolean> job = new FutureTask<>(this::job);
     DaemonThreads.start(job, "job");
     List<Map<String, String>> snapshots = new ArrayList<>();
-    int root = FilesAt.openDirectory(tree.toString());
+    int root = AtSyscalls.openDirectory(tree.toString());
     try (Workers workers = new Workers()) {
       while (!job.isDone()) {
         snapshot(root, workers).ifPresent(snapshots::add);

@@ -2,7 +2,7 @@ package io.regionfs.daemon.monitor.activity;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.daemon.admin.Persisted;
+import io.regionfs.daemon.admin.PersistStatus;
 import io.regionfs.proto.PersistedDirectory;
 import java.time.Duration;
 import java.util.List;
@@ -14,8 +14,9 @@ class PersistReportsTest {
   private final PersistReports reports = new PersistReports(() -> now.toNanos());
 
   private void report(String target, @Nullable String failure, boolean ended) {
-    Persisted persisted = new Persisted("", "/ck", target, 1, 0, 0, 0, "quiet", failure);
-    var _ = reports.onReport(new Persisted.Report(persisted, ended));
+    PersistStatus persistStatus =
+        new PersistStatus("", "/ck", target, 1, 0, 0, 0, "quiet", failure);
+    var _ = reports.onReport(new PersistStatus.Report(persistStatus, ended));
   }
 
   private List<String> failures() {
@@ -35,7 +36,7 @@ class PersistReportsTest {
   @Test
   void aKilledCommandIsFailingForADay() {
     report("a", null, false);
-    now = Persisted.PERIOD.multipliedBy(2);
+    now = PersistStatus.PERIOD.multipliedBy(2);
     assertThat(failures()).containsExactly("");
     now = Duration.ofMinutes(2);
     assertThat(failures()).singleElement().asString().contains("killed or stopped 2 min ago");

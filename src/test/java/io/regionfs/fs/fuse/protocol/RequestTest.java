@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.base.model.FsException;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.fuse.RequestBuilder;
 import io.regionfs.memory.AnonymousBuffer;
 import org.junit.jupiter.api.Test;
@@ -19,9 +19,9 @@ public class RequestTest {
         AnonymousBuffer apart = new AnonymousBuffer(FuseLimits.BUFFER_BYTES)) {
       int length =
           new RequestBuilder(Opcode.MKDIR, 8, 77).int32(0755, 022).string("name").into(whole);
-      long head = Memory.allocate(SPLIT);
-      Memory.copy(whole.address(), head, SPLIT);
-      Memory.copy(whole.address() + SPLIT, apart.address(), length - SPLIT);
+      long head = RawMemory.allocate(SPLIT);
+      RawMemory.copy(whole.address(), head, SPLIT);
+      RawMemory.copy(whole.address() + SPLIT, apart.address(), length - SPLIT);
       Request request = new Request(apart);
       request.received(head, SPLIT, length);
       assertThat(request.opcode()).isEqualTo(Opcode.MKDIR);
@@ -30,7 +30,7 @@ public class RequestTest {
       assertThat(request.name(RequestLayout.Mkdir.NAME)).hasToString("name");
       assertThat(request.inBuffer(RequestLayout.Mkdir.NAME)).isZero();
       assertThatThrownBy(() -> request.int64(length - 7)).isInstanceOf(FsException.class);
-      Memory.free(head);
+      RawMemory.free(head);
     }
   }
 }

@@ -4,9 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.model.Name;
-import io.regionfs.base.posix.FilesAt;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.Syscalls;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -26,7 +26,7 @@ class RenamePathsTest {
   }
 
   private long argument(String path) {
-    long address = Memory.addressOf(arguments) + arguments.position();
+    long address = RawMemory.addressOf(arguments) + arguments.position();
     arguments.put(path.getBytes(UTF_8)).put((byte) 0);
     return address;
   }
@@ -64,7 +64,7 @@ class RenamePathsTest {
       LibC.INSTANCE.close(directory);
     }
     RenamePaths paths =
-        read(FilesAt.AT_FDCWD, argument("a"), FilesAt.AT_FDCWD, argument("b")).orElseThrow();
+        read(AtSyscalls.AT_FDCWD, argument("a"), AtSyscalls.AT_FDCWD, argument("b")).orElseThrow();
     assertThat(paths.are(Path.of("").toAbsolutePath(), names("a"), names("b"))).isTrue();
   }
 

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.store.LentMemoryFixture;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -13,7 +13,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 
 class FillMappingsTest {
-  private static final int PIECE = (int) Pages.HUGE_BYTES;
+  private static final int PIECE = (int) TmpfsPages.HUGE_BYTES;
   private static final InodeId INODE = new InodeId(1);
 
   private static long mappingsOf(Path file) throws IOException {
@@ -26,7 +26,7 @@ class FillMappingsTest {
   void thePiecesOfAChunkShareAMappingThatEndsWithTheLast() throws IOException {
     Path directory = LentMemoryFixture.newDirectory();
     BackingFiles files = new BackingFiles(directory, true);
-    files.setLength(INODE, Pages.CHUNK_BYTES, true);
+    files.setLength(INODE, TmpfsPages.CHUNK_BYTES, true);
     FillMappings mappings = files.newFillMappings();
     int fd = files.open(INODE);
     try {
@@ -35,10 +35,10 @@ class FillMappingsTest {
         assertThat(later.address() - first.address()).isEqualTo(5L * PIECE);
         assertThat(mappingsOf(files.path(INODE))).isOne();
         first.close();
-        Memory.putByte(later.address(), (byte) 7);
+        RawMemory.putByte(later.address(), (byte) 7);
       }
       assertThat(mappingsOf(files.path(INODE))).isZero();
-      assertThat(files.scan(INODE, Pages.CHUNK_BYTES).bytes()).isEqualTo(2L * PIECE);
+      assertThat(files.scan(INODE, TmpfsPages.CHUNK_BYTES).bytes()).isEqualTo(2L * PIECE);
     } finally {
       LibC.INSTANCE.close(fd);
       Files.delete(files.path(INODE));

@@ -4,8 +4,8 @@ import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.posix.LibC;
-import io.regionfs.daemon.state.Checkpointer;
 import io.regionfs.daemon.state.LentDirectory;
+import io.regionfs.daemon.state.MemoryImageStore;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.testing.cluster.ClusterFixture;
 import java.io.IOException;
@@ -58,7 +58,7 @@ class KeepOnDiskIT {
     String before = listing();
     LibC.INSTANCE.kill(Math.toIntExact(node.pid()), SIGTERM);
     await("the node has ended", () -> !node.isRunning());
-    assertThat(Checkpointer.text(node.stateDirectory())).contains("on disk in " + disk);
+    assertThat(MemoryImageStore.text(node.stateDirectory())).contains("on disk in " + disk);
 
     LentDirectory.remove(node.memoryDirectory()); // unmounts the tmpfs, as a restart does
     assertThat(node.memoryDirectory()).doesNotExist();

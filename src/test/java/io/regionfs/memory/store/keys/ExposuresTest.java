@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.tuple;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.InodeId;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.BackingFile;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.server.HomeCallSender;
@@ -77,7 +77,7 @@ class ExposuresTest {
     assertThat(registered)
         .isEqualTo(new FakeFabric.Registered(exposure.getAddress(), 4096, Access.REMOTE_WRITE));
     byte[] data = pattern(100, 1);
-    Memory.put(FakeFabric.local(exposure.getAddress()) + 5000 - 4096, data, 0, 100);
+    RawMemory.put(FakeFabric.local(exposure.getAddress()) + 5000 - 4096, data, 0, 100);
     host.memory.find(new InodeId(1)).slot().growTo(5100);
     assertThat(host.read(host.open(1), 5000, 1000)).isEqualTo(data);
   }
@@ -312,7 +312,7 @@ class ExposuresTest {
   void whatAWriterLeftBeyondTheEndIsNeverRead() throws Exception {
     client.ask(HomeCallSender.attach(1, true));
     Exposure exposure = client.exposeOne(1, 0, MIB, true);
-    Memory.fill(FakeFabric.local(exposure.getAddress()), MIB, (byte) 7);
+    RawMemory.fill(FakeFabric.local(exposure.getAddress()), MIB, (byte) 7);
     RegionSlot slot = host.memory.find(new InodeId(1)).slot();
     slot.growTo(10);
     int epoch = slot.epoch();

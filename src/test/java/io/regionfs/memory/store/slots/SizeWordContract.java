@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.regionfs.base.model.FsException;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.SystemEnvironment;
-import io.regionfs.memory.Slot;
+import io.regionfs.memory.SlotLayout;
 import io.regionfs.net.verbs.Access;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.Connection;
 import io.regionfs.net.verbs.DeviceUnderTest;
 import io.regionfs.net.verbs.Fabric;
@@ -55,11 +55,11 @@ abstract class SizeWordContract {
   @BeforeEach
   void start() throws IOException {
     fabric = device.open();
-    assumeTrue(fabric.limits().atomics() != Atomics.NONE, "the device has no atomics");
+    assumeTrue(fabric.limits().atomics() != AtomicCapability.NONE, "the device has no atomics");
     listener = fabric.listen(new InetSocketAddress(device.address(), 0));
-    address = Memory.allocate(Slot.BYTES);
-    Memory.fill(address, Slot.BYTES, (byte) 0);
-    memory = fabric.register(address, Slot.BYTES, Access.REMOTE_WRITE);
+    address = RawMemory.allocate(SlotLayout.BYTES);
+    RawMemory.fill(address, SlotLayout.BYTES, (byte) 0);
+    memory = fabric.register(address, SlotLayout.BYTES, Access.REMOTE_WRITE);
     LoopbackAtomics other =
         new LoopbackAtomics(SystemEnvironment.ofProcess(), fabric, listener.address(), PATIENCE);
     otherHost = other;
@@ -71,7 +71,7 @@ abstract class SizeWordContract {
     if (otherHost != null) {
       otherHost.close();
       memory.close();
-      Memory.free(address);
+      RawMemory.free(address);
     }
     fabric.close();
     assertThat(fabric.registrations()).isZero();
@@ -87,9 +87,9 @@ abstract class SizeWordContract {
 
   /** Grows in steps; false as soon as the size is less than it was made. */
   private static boolean grows(SizeWord word, int step) {
-    long size = Slot.sizeOf(word.get()) + step;
+    long size = SlotLayout.sizeOf(word.get()) + step;
     word.growTo(size);
-    return Slot.sizeOf(word.get()) >= size;
+    return SlotLayout.sizeOf(word.get()) >= size;
   }
 
   /** Whether growth is lost while both hosts grow the size, within the rounds. */
@@ -140,7 +140,7 @@ abstract class SizeWordContract {
     CompletableFuture<Void> other =
         CompletableFuture.runAsync(() -> {
           while (!done.get()) {
-            seenByOther.growTo(Slot.sizeOf(seenByOther.get()) + 1);
+            seenByOther.growTo(SlotLayout.sizeOf(seenByOther.get()) + 1);
           }
         });
     try (LoopbackAtomics home =
@@ -150,9 +150,9 @@ abstract class SizeWordContract {
       for (int i = 1; i <= Rounds.of(15, 100, 100); i++) {
         long size = random.nextInt(1 << 20);
         atHome.growTo(size);
-        assertThat(Slot.sizeOf(atHome.get())).isGreaterThanOrEqualTo(size);
+        assertThat(SlotLayout.sizeOf(atHome.get())).isGreaterThanOrEqualTo(size);
         atHome.shrinkTo(random.nextInt(1 << 20));
-        assertThat(Slot.epochOf(atHome.get())).as("seed %d", seed).isEqualTo(i);
+        assertThat(SlotLayout.epochOf(atHome.get())).as("seed %d", seed).isEqualTo(i);
       }
     } finally {
       done.set(true);
@@ -186,7 +186,7 @@ abstract class SizeWordContract {
     Thread.currentThread().interrupt();
     atHome.growTo(5000);
     assertThat(Thread.interrupted()).isTrue();
-    assertThat(Slot.sizeOf(atHome.get())).isEqualTo(5000);
+    assertThat(SlotLayout.sizeOf(atHome.get())).isEqualTo(5000);
   }
 
   @Test

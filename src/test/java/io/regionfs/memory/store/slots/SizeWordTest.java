@@ -2,7 +2,7 @@ package io.regionfs.memory.store.slots;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.soft.SeatedDevice;
 import org.junit.jupiter.api.Test;
 
@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 @SuppressWarnings("MustBeClosedChecker") // each test closes its device
 class SizeWordTest extends SizeWordContract {
   SizeWordTest() {
-    super(new SeatedDevice(Atomics.DEVICE));
+    super(new SeatedDevice(AtomicCapability.DEVICE));
   }
 
   /** Shows that the tests over this device would find such a mistake. */

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
-import io.regionfs.memory.Slot;
+import io.regionfs.memory.SlotLayout;
 import io.regionfs.memory.store.FakeFabric;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -16,7 +16,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class SlotTableTest {
   @ParameterizedTest
-  @ValueSource(longs = {Slot.ALONE, Slot.MOVING, Slot.IS_COPY, Slot.HAS_COPIES})
+  @ValueSource(
+      longs = {SlotLayout.ALONE, SlotLayout.MOVING, SlotLayout.IS_COPY, SlotLayout.HAS_COPIES})
   void aRegionInheritsNothingFromASlotThatWasHalfFreed(long state, @TempDir Path directory)
       throws IOException {
     Path file = directory.resolve("slots");
@@ -42,7 +43,7 @@ class SlotTableTest {
       RegionSlot slot = table.occupy(new InodeId(6), Instant.EPOCH);
 
       assertThat(slot.index()).isEqualTo(index);
-      assertThat(slot.state()).isEqualTo(Slot.ALONE);
+      assertThat(slot.state()).isEqualTo(SlotLayout.ALONE);
       assertThat(slot.leastLayout()).isZero();
       assertThat(slot.copyNumber()).isZero();
       assertThat(slot.wantsCopies()).isFalse();

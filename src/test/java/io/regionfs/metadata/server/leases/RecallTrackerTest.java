@@ -2,7 +2,7 @@ package io.regionfs.metadata.server.leases;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.metadata.Description;
+import io.regionfs.metadata.CommandDescription;
 import io.regionfs.proto.Operation;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Request;
@@ -29,7 +29,7 @@ class RecallTrackerTest {
         Operation.newBuilder().setSetAttributes(SetAttributes.newBuilder().setInode(inode)).build();
     return Objects.requireNonNull(
         recalls.changed(
-            Description.of(operation),
+            CommandDescription.of(operation),
             Reply.getDefaultInstance(),
             List.of(inode),
             Request.getDefaultInstance(),

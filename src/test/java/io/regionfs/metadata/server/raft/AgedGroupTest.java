@@ -4,8 +4,8 @@ import static io.regionfs.metadata.server.ReplicatedLogContract.createFile;
 import static io.regionfs.metadata.server.ReplicatedLogContract.has;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.base.model.SocketName;
-import io.regionfs.metadata.server.raft.ReplicaCluster.Member;
+import io.regionfs.base.model.SocketAddressText;
+import io.regionfs.metadata.server.raft.MetaReplicaCluster.Member;
 import io.regionfs.metadata.state.Tree;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.ReplicaAddress;
@@ -47,7 +47,7 @@ class AgedGroupTest {
   private final long seed = Seeds.choose();
   private final Random random = new Random(seed);
   private final Map<Integer, InetSocketAddress> addresses = new TreeMap<>();
-  private final ReplicaCluster cluster;
+  private final MetaReplicaCluster cluster;
   private int files;
 
   private interface Event {
@@ -56,7 +56,7 @@ class AgedGroupTest {
 
   AgedGroupTest(@TempDir Path directory) throws IOException {
     cluster =
-        ReplicaCluster.start(
+        MetaReplicaCluster.start(
             0,
             directory,
             "aged",
@@ -82,7 +82,7 @@ class AgedGroupTest {
   void allReplicasAgreeAndTakeChanges() throws Exception {
     System.out.println("seed " + seed);
     for (int id = 1; id <= REPLICAS; id++) {
-      addresses.put(id, ReplicaCluster.freeAddress());
+      addresses.put(id, MetaReplicaCluster.freeAddress());
     }
     for (int id = 1; id <= REPLICAS; id++) {
       cluster.diskBytes(id).set(DISK_BYTES);
@@ -118,7 +118,7 @@ class AgedGroupTest {
       commit(
           random.nextBoolean()
               ? createFile(files++)
-              : ReplicaCluster.setLargeAttribute(Tree.ROOT, random));
+              : MetaReplicaCluster.setLargeAttribute(Tree.ROOT, random));
     }
   }
 
@@ -184,7 +184,7 @@ class AgedGroupTest {
     int successor = addresses.size() + 1;
     addresses.put(successor, address(lost));
     open(successor);
-    askLeader(log -> log.replace(successor, SocketName.of(address(successor))));
+    askLeader(log -> log.replace(successor, SocketAddressText.of(address(successor))));
     assertThat(cluster.leader().log().status().getVotersList())
         .extracting(ReplicaAddress::getId)
         .hasSize(REPLICAS)

@@ -50,10 +50,10 @@ public final class ChangeRate {
     List<Double> raw = new ArrayList<>();
     List<Double> service = new ArrayList<>();
     // In this order: both with the log's settings of RocksDB, which hold for a whole process.
-    try (ReplicaCluster cluster = ReplicaCluster.start(REPLICAS, directory);
+    try (MetaReplicaCluster cluster = MetaReplicaCluster.start(REPLICAS, directory);
         RawEngine engine = RawEngine.start(REPLICAS, directory)) {
       Node leader = engine.leader();
-      ReplicaCluster.Member leading = cluster.leader();
+      MetaReplicaCluster.Member leading = cluster.leader();
       try (MetadataService meta =
           new MetadataService(
               SystemEnvironment.ofProcess(),

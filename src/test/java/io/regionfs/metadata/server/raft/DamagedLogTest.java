@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.metadata.server.raft.RaftOptions.Role;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.metadata.state.Namespace;
-import io.regionfs.metadata.state.Replica;
 import io.regionfs.proto.Reply;
 import io.regionfs.testing.Polling;
 import io.regionfs.testing.Rounds;
@@ -47,11 +47,11 @@ class DamagedLogTest {
   void write(@TempDir Path temporary) throws Exception {
     directory = temporary;
     original = directory.resolve("original");
-    Replica expected = new Replica();
+    MetaReplicaState expected = new MetaReplicaState();
     prefixes.add(expected.read(Namespace::fingerprint));
     // Three lives: some of the log in tables, some of it still in the write-ahead log.
     for (int life = 0; life < 3; life++) {
-      try (RaftLog log = RaftLog.open(options(original, true), new Replica())) {
+      try (RaftLog log = RaftLog.open(options(original, true), new MetaReplicaState())) {
         Polling.await("it leads", () -> log.leadership().leads());
         List<CompletableFuture<Reply>> replies = new ArrayList<>();
         for (int i = 0; i < COMMANDS / 3; i++) {
@@ -87,15 +87,15 @@ class DamagedLogTest {
 
   /** True if it opened. */
   private boolean check(Path state, boolean fsync) throws Exception {
-    Replica replica = new Replica();
-    try (RaftLog log = RaftLog.open(options(state, fsync), replica)) {
+    MetaReplicaState replicaState = new MetaReplicaState();
+    try (RaftLog log = RaftLog.open(options(state, fsync), replicaState)) {
       Polling.await(
           "it leads or says why not",
           () -> log.leadership().leads() || !log.status().getTrouble().isEmpty());
       if (!log.leadership().leads()) {
         return false;
       }
-      assertThat(prefixes).contains(replica.read(Namespace::fingerprint));
+      assertThat(prefixes).contains(replicaState.read(Namespace::fingerprint));
       return true;
     } catch (IOException e) {
       assertThat(e.getMessage()).contains(state.toString());
@@ -104,7 +104,7 @@ class DamagedLogTest {
   }
 
   private static void open(Path state) throws IOException {
-    try (RaftLog log = RaftLog.open(options(state, true), new Replica())) {
+    try (RaftLog log = RaftLog.open(options(state, true), new MetaReplicaState())) {
       assertThat(log.leadership()).isNotNull();
     }
   }
@@ -168,7 +168,7 @@ class DamagedLogTest {
   void whatWasAcknowledgedIsMissed() throws Exception {
     // Without a snapshot, so that all entries stay in one write-ahead log.
     Path state = directory.resolve("young");
-    try (RaftLog log = RaftLog.open(options(state, true), new Replica())) {
+    try (RaftLog log = RaftLog.open(options(state, true), new MetaReplicaState())) {
       Polling.await("it leads", () -> log.leadership().leads());
       for (int i = 0; i < COMMANDS / 3; i++) {
         await(log.propose(createFile(i), log.leadership().term()));
@@ -207,7 +207,8 @@ class DamagedLogTest {
       for (boolean fsync : new boolean[] {true, false}) {
         Path state = copy(part.length() + (fsync ? 0 : 100));
         delete(state.resolve(part));
-        assertThatThrownBy(() -> RaftLog.open(options(state, fsync), new Replica()).close())
+        assertThatThrownBy(
+                () -> RaftLog.open(options(state, fsync), new MetaReplicaState()).close())
             .as("without %s", part)
             .isInstanceOf(CorruptLogException.class)
             .hasMessageContainingAll(state.resolve(part) + ": ", "missing", "meta remove");
@@ -221,7 +222,7 @@ class DamagedLogTest {
   @Test
   void theSnapshotThatTheLogBeginsBehindIsMissed() throws Exception {
     for (int i = 0; i < 2; i++) { // the engine keeps the entries since the one before
-      try (RaftLog log = RaftLog.open(options(original, true), new Replica())) {
+      try (RaftLog log = RaftLog.open(options(original, true), new MetaReplicaState())) {
         Polling.await("it leads", () -> log.leadership().leads());
         await(log.propose(createFile(COMMANDS + i), log.leadership().term()));
         await(log.snapshot());

@@ -138,8 +138,8 @@ public final class DelegatedChangeRate {
     int rounds = Integer.parseInt(arguments[1]);
     Duration time = Duration.ofSeconds(Integer.parseInt(arguments[2]));
     LocalTransport transport = new LocalTransport();
-    ReplicaCluster cluster = ReplicaCluster.start(REPLICAS, Path.of(arguments[0]));
-    ReplicaCluster.Member leading = cluster.leader();
+    MetaReplicaCluster cluster = MetaReplicaCluster.start(REPLICAS, Path.of(arguments[0]));
+    MetaReplicaCluster.Member leading = cluster.leader();
     MetadataService service =
         new MetadataService(
             SystemEnvironment.ofProcess(),

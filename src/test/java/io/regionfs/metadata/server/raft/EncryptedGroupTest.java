@@ -36,8 +36,8 @@ class EncryptedGroupTest {
 
   @Test
   void theLogReachesAllThatEncrypt(@TempDir Path directory) throws Exception {
-    try (ReplicaCluster cluster =
-        ReplicaCluster.start(
+    try (MetaReplicaCluster cluster =
+        MetaReplicaCluster.start(
             3, directory, "test", options -> options.withSecret(secret, encryption()))) {
       cluster.run(createFile(1));
       cluster.run(createFile(2));
@@ -48,8 +48,8 @@ class EncryptedGroupTest {
 
   @Test
   void aReplicaThatDoesNotEncryptGetsNothing(@TempDir Path directory) throws Exception {
-    try (ReplicaCluster cluster =
-        ReplicaCluster.start(
+    try (MetaReplicaCluster cluster =
+        MetaReplicaCluster.start(
             3,
             directory,
             "test",
@@ -69,7 +69,7 @@ class EncryptedGroupTest {
   }
 
   private String answer(@Nullable Encryption servers, byte[] firstBytes) throws IOException {
-    InetSocketAddress address = ReplicaCluster.freeAddress();
+    InetSocketAddress address = MetaReplicaCluster.freeAddress();
     Endpoint endpoint = new Endpoint(address.getAddress().getHostAddress(), address.getPort());
     try (EngineServer server = EngineServer.start(endpoint, secret, servers);
         Socket client = new Socket(address.getAddress(), address.getPort())) {

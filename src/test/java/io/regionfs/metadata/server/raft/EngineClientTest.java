@@ -29,7 +29,7 @@ class EngineClientTest {
   @Timeout(value = 3, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
   @SuppressWarnings("try") // the server only has to listen
   void noCallWaitsForASilentNameServer() throws Exception {
-    int port = ReplicaCluster.freeAddress().getPort();
+    int port = MetaReplicaCluster.freeAddress().getPort();
     Endpoint named = new Endpoint("replica", port);
     PingRequest ping = PingRequest.newBuilder().setSendTimestamp(1).build();
     EngineClient client = new EngineClient(this::lookUp);

@@ -25,7 +25,7 @@ class EngineServerTest {
   void noConnectionOutlivesTheServer() throws Exception {
     EngineLogging.restrain();
     for (int round = 0; round < ROUNDS; round++) {
-      InetSocketAddress address = ReplicaCluster.freeAddress();
+      InetSocketAddress address = MetaReplicaCluster.freeAddress();
       EngineServer server =
           EngineServer.start(
               new Endpoint(address.getHostString(), address.getPort()), ClusterSecret.none(), null);

@@ -11,8 +11,8 @@ import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.error.RaftException;
 import io.regionfs.metadata.server.log.LogFullException;
 import io.regionfs.metadata.server.log.ReplicatedLog.NotLeading;
+import io.regionfs.metadata.server.raft.MetaReplicaCluster.Member;
 import io.regionfs.metadata.server.raft.RaftOptions.Role;
-import io.regionfs.metadata.server.raft.ReplicaCluster.Member;
 import io.regionfs.proto.ReplicaAddress;
 import io.regionfs.testing.Polling;
 import java.io.IOException;
@@ -33,12 +33,12 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 class RaftGroupTest {
   private Path directory;
-  private ReplicaCluster cluster;
+  private MetaReplicaCluster cluster;
 
   @BeforeEach
   void start(@TempDir Path temporary) throws IOException {
     directory = temporary;
-    cluster = ReplicaCluster.start(0, directory);
+    cluster = MetaReplicaCluster.start(0, directory);
   }
 
   @AfterEach
@@ -60,7 +60,7 @@ class RaftGroupTest {
 
   @Test
   void followersRefuseAndKnowTheLeader() throws Exception {
-    cluster = ReplicaCluster.start(3, directory);
+    cluster = MetaReplicaCluster.start(3, directory);
     cluster.run(createFile(1));
     Member follower = cluster.follower();
     Polling.await("it knows the leader", () -> !follower.log().leadership().leader().isEmpty());
@@ -77,7 +77,7 @@ class RaftGroupTest {
 
   @Test
   void aRestartOfAllKeepsEverything() throws Exception {
-    cluster = ReplicaCluster.start(3, directory);
+    cluster = MetaReplicaCluster.start(3, directory);
     for (int i = 0; i < 30; i++) {
       cluster.run(createFile(i));
     }
@@ -93,7 +93,7 @@ class RaftGroupTest {
 
   @Test
   void theOthersGoOnWithoutTheLeader() throws Exception {
-    cluster = ReplicaCluster.start(3, directory);
+    cluster = MetaReplicaCluster.start(3, directory);
     cluster.run(createFile(1));
     int first = cluster.leader().id();
     cluster.close(first);
@@ -106,7 +106,7 @@ class RaftGroupTest {
 
   @Test
   void aReplicaThatFellBehindGetsASnapshot() throws Exception {
-    cluster = ReplicaCluster.start(3, directory);
+    cluster = MetaReplicaCluster.start(3, directory);
     cluster.run(createFile(0));
     int late = cluster.follower().id();
     cluster.close(late);
@@ -131,7 +131,7 @@ class RaftGroupTest {
   @Test
   void snapshotsAreTakenByThemselvesAndOpenedAgain() throws Exception {
     cluster =
-        ReplicaCluster.start(
+        MetaReplicaCluster.start(
             1, directory, "test", o -> o.withSnapshots(Duration.ofMinutes(30), 20));
     for (int i = 0; i < 50; i++) {
       cluster.run(createFile(i));
@@ -147,11 +147,11 @@ class RaftGroupTest {
 
   @Test
   void replicasAreAddedAndRemoved() throws Exception {
-    cluster = ReplicaCluster.start(1, directory);
+    cluster = MetaReplicaCluster.start(1, directory);
     cluster.run(createFile(1));
     await(cluster.leader().log().barrier());
     for (int id = 2; id <= 3; id++) {
-      InetSocketAddress address = ReplicaCluster.freeAddress();
+      InetSocketAddress address = MetaReplicaCluster.freeAddress();
       cluster.openNew(id, address);
       await(cluster.leader().log().add(id, address(address)));
     }
@@ -160,7 +160,8 @@ class RaftGroupTest {
     cluster.agree();
     assertThat(voters(cluster.leader())).containsExactly(1, 2, 3);
     RaftLog leader = cluster.leader().log();
-    refused(leader.add(3, address(ReplicaCluster.freeAddress())), IllegalArgumentException.class);
+    refused(
+        leader.add(3, address(MetaReplicaCluster.freeAddress())), IllegalArgumentException.class);
     String taken = leader.status().getVoters(0).getAddress();
     refused(leader.add(4, taken), IllegalArgumentException.class);
     refused(leader.add(4, "nonsense"), IllegalArgumentException.class);
@@ -178,9 +179,9 @@ class RaftGroupTest {
   /** A first connection that takes long looks like this to the leader. */
   @Test
   void aReplicaThatAnswersLateIsAddedAllTheSame() throws Exception {
-    cluster = ReplicaCluster.start(1, directory);
+    cluster = MetaReplicaCluster.start(1, directory);
     cluster.run(createFile(1));
-    InetSocketAddress address = ReplicaCluster.freeAddress();
+    InetSocketAddress address = MetaReplicaCluster.freeAddress();
     CompletableFuture<Void> added = cluster.leader().log().add(2, address(address));
     Thread.sleep(3_000);
     assertThat(added).isNotDone();
@@ -191,7 +192,7 @@ class RaftGroupTest {
 
   @Test
   void noMajorityIsGivenAway() throws Exception {
-    cluster = ReplicaCluster.start(3, directory);
+    cluster = MetaReplicaCluster.start(3, directory);
     cluster.run(createFile(1));
     Member dead = cluster.follower();
     cluster.close(dead.id());
@@ -204,7 +205,7 @@ class RaftGroupTest {
 
   @Test
   void leadershipIsHandedOver() throws Exception {
-    cluster = ReplicaCluster.start(3, directory);
+    cluster = MetaReplicaCluster.start(3, directory);
     cluster.run(createFile(1));
     int target = cluster.follower().id();
     await(cluster.leader().log().transfer(target));
@@ -217,10 +218,10 @@ class RaftGroupTest {
 
   @Test
   void anotherClusterIsRefused() throws Exception {
-    cluster = ReplicaCluster.start(1, directory);
+    cluster = MetaReplicaCluster.start(1, directory);
     cluster.run(createFile(1));
-    try (ReplicaCluster other =
-        ReplicaCluster.start(1, directory.resolve("other"), "other", o -> o)) {
+    try (MetaReplicaCluster other =
+        MetaReplicaCluster.start(1, directory.resolve("other"), "other", o -> o)) {
       other.run(createFile(2));
       String address = other.leader().log().status().getVoters(0).getAddress();
       refused(cluster.leader().log().add(2, address), IOException.class);
@@ -239,17 +240,17 @@ class RaftGroupTest {
 
   @Test
   void onlyALoneReplicaMoves() throws Exception {
-    cluster = ReplicaCluster.start(1, directory);
+    cluster = MetaReplicaCluster.start(1, directory);
     cluster.run(createFile(1));
     cluster.closeAll();
-    Map<Integer, InetSocketAddress> moved = Map.of(1, ReplicaCluster.freeAddress());
+    Map<Integer, InetSocketAddress> moved = Map.of(1, MetaReplicaCluster.freeAddress());
     RaftOptions options =
         RaftOptions.of(1, moved, Role.FOUNDER, cluster.directory(1), "test")
-            .withElectionTimeout(ReplicaCluster.ELECTION);
+            .withElectionTimeout(MetaReplicaCluster.ELECTION);
     cluster.open(options);
     cluster.run(createFile(2));
     assertThat(has(cluster.leader().replica(), 1)).isTrue();
-    InetSocketAddress second = ReplicaCluster.freeAddress();
+    InetSocketAddress second = MetaReplicaCluster.freeAddress();
     cluster.openNew(2, second);
     await(cluster.leader().log().add(2, address(second)));
     cluster.close(1);
@@ -260,7 +261,7 @@ class RaftGroupTest {
 
   @Test
   void aHermitNeedsNoPort() throws Exception {
-    Map<Integer, InetSocketAddress> anywhere = Map.of(1, ReplicaCluster.freeAddress());
+    Map<Integer, InetSocketAddress> anywhere = Map.of(1, MetaReplicaCluster.freeAddress());
     RaftOptions options =
         RaftOptions.of(1, anywhere, Role.HERMIT, directory.resolve("hermit"), "test");
     Member hermit = cluster.open(options);
@@ -270,7 +271,7 @@ class RaftGroupTest {
         .isEqualTo(address(Objects.requireNonNull(anywhere.get(1))));
     refused(hermit.log().add(2, "127.0.0.1:9"), IllegalArgumentException.class);
     cluster.closeAll();
-    Map<Integer, InetSocketAddress> elsewhere = Map.of(1, ReplicaCluster.freeAddress());
+    Map<Integer, InetSocketAddress> elsewhere = Map.of(1, MetaReplicaCluster.freeAddress());
     cluster.open(RaftOptions.of(1, elsewhere, Role.HERMIT, directory.resolve("hermit"), "test"));
     cluster.run(createFile(2));
     assertThat(has(cluster.leader().replica(), 1)).isTrue();
@@ -278,7 +279,7 @@ class RaftGroupTest {
 
   @Test
   void aFullDiskIsSaidAndWaitedFor() throws Exception {
-    cluster = ReplicaCluster.start(1, directory);
+    cluster = MetaReplicaCluster.start(1, directory);
     cluster.run(createFile(1));
     RaftLog log = cluster.leader().log();
     cluster.diskBytes(1).set(0);
@@ -292,7 +293,7 @@ class RaftGroupTest {
 
   @Test
   void aLeaderWithoutRoomHandsOver() throws Exception {
-    cluster = ReplicaCluster.start(3, directory);
+    cluster = MetaReplicaCluster.start(3, directory);
     cluster.run(createFile(1));
     int full = cluster.leader().id();
     cluster.diskBytes(full).set(0);
@@ -302,7 +303,7 @@ class RaftGroupTest {
 
   @Test
   void aMemberWithoutALeaderSaysSo() throws Exception {
-    cluster = ReplicaCluster.start(3, directory);
+    cluster = MetaReplicaCluster.start(3, directory);
     cluster.close(2);
     cluster.close(3);
     RaftLog log = cluster.member(1).log();
@@ -314,7 +315,7 @@ class RaftGroupTest {
 
   @Test
   void aBrokenEngineIsOpenedAgain() throws Exception {
-    cluster = ReplicaCluster.start(1, directory);
+    cluster = MetaReplicaCluster.start(1, directory);
     for (int i = 0; i < 10; i++) {
       cluster.run(createFile(i));
     }

@@ -2,7 +2,7 @@ package io.regionfs.metadata.server.raft;
 
 import io.regionfs.metadata.server.ReplicatedLogContract;
 import io.regionfs.metadata.server.log.ReplicatedLog;
-import io.regionfs.metadata.state.Replica;
+import io.regionfs.metadata.state.MetaReplicaState;
 import java.io.IOException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterEach;
@@ -14,7 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 class RaftLogTest {
   abstract static class OfReplicas extends ReplicatedLogContract {
     private final int replicas;
-    private ReplicaCluster cluster;
+    private MetaReplicaCluster cluster;
 
     OfReplicas(int replicas) {
       this.replicas = replicas;
@@ -22,7 +22,7 @@ class RaftLogTest {
 
     @BeforeEach
     void start(@TempDir Path directory) throws IOException {
-      cluster = ReplicaCluster.start(replicas, directory);
+      cluster = MetaReplicaCluster.start(replicas, directory);
     }
 
     @AfterEach
@@ -36,7 +36,7 @@ class RaftLogTest {
     }
 
     @Override
-    protected Replica replica() {
+    protected MetaReplicaState replica() {
       return cluster.leader().replica();
     }
   }

@@ -32,7 +32,7 @@ final class RawEngine implements AutoCloseable {
     RawEngine engine = new RawEngine();
     List<PeerId> peers = new ArrayList<>();
     for (int i = 0; i < replicas; i++) {
-      peers.add(new PeerId("127.0.0.1", ReplicaCluster.freeAddress().getPort()));
+      peers.add(new PeerId("127.0.0.1", MetaReplicaCluster.freeAddress().getPort()));
     }
     for (int i = 0; i < replicas; i++) {
       Path own = Files.createDirectories(directory.resolve("raw-" + i));

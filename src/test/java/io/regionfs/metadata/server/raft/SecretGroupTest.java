@@ -41,8 +41,8 @@ class SecretGroupTest {
   void theLogReachesAReplicaOnceItHasTheRightSecret(@TempDir Path directory) throws Exception {
     Path common = Secrets.file();
     Path another = Secrets.file();
-    try (ReplicaCluster cluster =
-        ReplicaCluster.start(
+    try (MetaReplicaCluster cluster =
+        MetaReplicaCluster.start(
             3,
             directory,
             "test",
@@ -60,8 +60,8 @@ class SecretGroupTest {
   @Test
   void aReplicaWithoutTheSecretGetsNothing(@TempDir Path directory) throws Exception {
     ClusterSecret secret = Secrets.fresh();
-    try (ReplicaCluster cluster =
-        ReplicaCluster.start(
+    try (MetaReplicaCluster cluster =
+        MetaReplicaCluster.start(
             3,
             directory,
             "test",
@@ -87,7 +87,7 @@ class SecretGroupTest {
 
   @Test
   void aConnectionThatProvesNothingEnds() throws Exception {
-    InetSocketAddress address = ReplicaCluster.freeAddress();
+    InetSocketAddress address = MetaReplicaCluster.freeAddress();
     Endpoint endpoint = new Endpoint(address.getAddress().getHostAddress(), address.getPort());
     try (EngineServer server = EngineServer.start(endpoint, Secrets.fresh(), null);
         Socket silent = new Socket(address.getAddress(), address.getPort());

@@ -6,11 +6,11 @@ import static io.regionfs.metadata.server.ReplicatedLogContract.has;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.regionfs.base.model.SocketName;
+import io.regionfs.base.model.SocketAddressText;
+import io.regionfs.metadata.server.raft.MetaReplicaCluster.Member;
 import io.regionfs.metadata.server.raft.RaftOptions.Role;
-import io.regionfs.metadata.server.raft.ReplicaCluster.Member;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.metadata.state.Namespace;
-import io.regionfs.metadata.state.Replica;
 import io.regionfs.metadata.state.Tree;
 import io.regionfs.proto.Command;
 import io.regionfs.testing.Polling;
@@ -32,13 +32,13 @@ class SnapshotsTest {
 
   private final Random random = new Random(1);
 
-  private static ReplicaCluster single(Path directory) throws IOException {
-    return ReplicaCluster.start(1, directory, "test", options -> options.withFsync(false));
+  private static MetaReplicaCluster single(Path directory) throws IOException {
+    return MetaReplicaCluster.start(1, directory, "test", options -> options.withFsync(false));
   }
 
   @Test
   void theSizeOfTheStateBoundsTheLog(@TempDir Path directory) throws Exception {
-    try (ReplicaCluster cluster = single(directory)) {
+    try (MetaReplicaCluster cluster = single(directory)) {
       for (int batch = 0; batch < 10; batch++) {
         overwrite(cluster, 10 * MIB);
         Polling.awaitPassed(
@@ -49,7 +49,7 @@ class SnapshotsTest {
 
   @Test
   void aShortDiskGetsTheSpaceOfTheLogBack(@TempDir Path directory) throws Exception {
-    try (ReplicaCluster cluster = single(directory)) {
+    try (MetaReplicaCluster cluster = single(directory)) {
       overwrite(cluster, 7 * MIB);
       Polling.await(
           "it has its reserve", () -> cluster.usedBytes(1) > DiskSpace.RESERVE_BYTES + 6 * MIB);
@@ -64,8 +64,8 @@ class SnapshotsTest {
     }
   }
 
-  private void overwrite(ReplicaCluster cluster, long bytes) throws Exception {
-    Command command = ReplicaCluster.setLargeAttribute(Tree.ROOT, random);
+  private void overwrite(MetaReplicaCluster cluster, long bytes) throws Exception {
+    Command command = MetaReplicaCluster.setLargeAttribute(Tree.ROOT, random);
     for (long written = 0; written < bytes; written += command.getSerializedSize()) {
       assertThat(cluster.run(command).getErrno()).isZero();
     }
@@ -75,20 +75,20 @@ class SnapshotsTest {
   void aSnapshotOfSeveralChunksIsFetchedOverIpv6(@TempDir Path directory) throws Exception {
     InetAddress loopback = InetAddress.getAllByName("::1")[0];
     assumeThat(NetworkInterface.getByInetAddress(loopback)).as("IPv6 on loopback").isNotNull();
-    var first = new InetSocketAddress(loopback, ReplicaCluster.freeAddress().getPort());
-    var second = new InetSocketAddress(loopback, ReplicaCluster.freeAddress().getPort());
-    try (ReplicaCluster cluster = ReplicaCluster.start(0, directory)) {
+    var first = new InetSocketAddress(loopback, MetaReplicaCluster.freeAddress().getPort());
+    var second = new InetSocketAddress(loopback, MetaReplicaCluster.freeAddress().getPort());
+    try (MetaReplicaCluster cluster = MetaReplicaCluster.start(0, directory)) {
       Member leader =
           cluster.open(
               RaftOptions.of(1, Map.of(1, first), Role.FOUNDER, cluster.directory(1), "test"));
       for (int i = 0; i < 50; i++) {
         long inode = cluster.run(createFile(i)).getAttributes().getInode();
-        cluster.run(ReplicaCluster.setLargeAttribute(inode, random));
+        cluster.run(MetaReplicaCluster.setLargeAttribute(inode, random));
       }
       assertThat(Files.size(cluster.dropLog(leader).resolve("state"))).isGreaterThan(2 * MIB);
 
       Member added = cluster.openNew(2, second);
-      await(leader.log().add(2, SocketName.of(second)));
+      await(leader.log().add(2, SocketAddressText.of(second)));
 
       cluster.agree();
       Path own = cluster.dropLog(added);
@@ -101,7 +101,7 @@ class SnapshotsTest {
 
   @Test
   void anEngineStartsAgainWhenItsSnapshotIsRestored(@TempDir Path directory) throws Exception {
-    try (ReplicaCluster cluster = single(directory)) {
+    try (MetaReplicaCluster cluster = single(directory)) {
       cluster.run(createFile(1));
       Member only = cluster.leader();
       Path state = cluster.dropLog(only).resolve("state");
@@ -120,8 +120,8 @@ class SnapshotsTest {
 
   @Test
   void aSnapshotBetweenCommitsLosesNone(@TempDir Path directory) throws Exception {
-    Replica expected = new Replica();
-    try (ReplicaCluster cluster = ReplicaCluster.start(1, directory)) {
+    MetaReplicaState expected = new MetaReplicaState();
+    try (MetaReplicaCluster cluster = MetaReplicaCluster.start(1, directory)) {
       for (int i = 1; i <= 100; i++) {
         cluster.run(createFile(2 * i));
         expected.apply(createFile(2 * i));

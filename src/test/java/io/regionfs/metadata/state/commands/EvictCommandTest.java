@@ -10,11 +10,11 @@ import static io.regionfs.proto.EvictReason.EVICT_REASON_ROOM;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.model.Errno;
-import io.regionfs.metadata.Description;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.CommandDescription;
 import io.regionfs.metadata.Metadata;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.state.EvictionIndex;
-import io.regionfs.metadata.state.Replica;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.metadata.state.Tree;
 import io.regionfs.proto.Caller;
 import io.regionfs.proto.Evict;
@@ -138,10 +138,12 @@ class EvictCommandTest {
               .setRemoveXattr(RemoveXattr.newBuilder().setInode(cache).setName(bytes(name)))
               .build();
       assertThat(
-              tree.namespace.refusal(Caller.newBuilder().setUid(9).build(), Description.of(remove)))
+              tree.namespace.refusal(
+                  Caller.newBuilder().setUid(9).build(), CommandDescription.of(remove)))
           .isNotNull();
       assertThat(
-              tree.namespace.refusal(Caller.newBuilder().setUid(7).build(), Description.of(remove)))
+              tree.namespace.refusal(
+                  Caller.newBuilder().setUid(7).build(), CommandDescription.of(remove)))
           .isNull();
     }
   }
@@ -165,7 +167,7 @@ class EvictCommandTest {
 
   @Test
   void aTimeThatAProgramSetsMakesNoFileOlder() {
-    inode(tree.set(SetAttributes.newBuilder().setInode(file).setMtime(Messages.time(1))));
+    inode(tree.set(SetAttributes.newBuilder().setInode(file).setMtime(ProtoConversions.time(1))));
     assertThat(evict(EVICT_REASON_AGE, "f")).isFalse();
   }
 
@@ -235,13 +237,13 @@ class EvictCommandTest {
 
   @Test
   void aSnapshotKnowsWhichDirectoriesEvict() throws IOException {
-    Replica written = new Replica();
+    MetaReplicaState written = new MetaReplicaState();
     tree.history.forEach(written::apply);
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (Replica.Snapshot snapshot = written.snapshot()) {
+    try (MetaReplicaState.Snapshot snapshot = written.snapshot()) {
       snapshot.writeTo(bytes);
     }
-    Replica restored = new Replica();
+    MetaReplicaState restored = new MetaReplicaState();
     restored.restore(new ByteArrayInputStream(bytes.toByteArray()));
     assertThat(restored.<Boolean>read(names -> EvictionIndex.covers(names, below))).isTrue();
   }

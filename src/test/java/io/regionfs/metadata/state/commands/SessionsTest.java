@@ -6,7 +6,7 @@ import static io.regionfs.metadata.state.Tree.inode;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.model.Errno;
-import io.regionfs.metadata.Messages;
+import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.state.Tree;
 import io.regionfs.metadata.state.records.Nodes;
 import io.regionfs.proto.AddNode;
@@ -82,7 +82,7 @@ class SessionsTest {
     assertThat(atHome()).isFalse();
     assertThat(size()).isEqualTo(10);
     Attributes settled = tree.attributes(file);
-    assertThat(Messages.nanos(settled.getMtime())).isEqualTo(5_000);
+    assertThat(ProtoConversions.nanos(settled.getMtime())).isEqualTo(5_000);
     assertThat(settled.getCtime()).isEqualTo(settled.getBtime());
     tree.open(file, B, true);
     assertThat(atHome()).isTrue();
@@ -159,16 +159,16 @@ class SessionsTest {
     tree.open(file, A, false);
     long first = tree.now() + 10;
     tree.close(readAt(first));
-    assertThat(Messages.nanos(tree.attributes(file).getAtime())).isEqualTo(first);
+    assertThat(ProtoConversions.nanos(tree.attributes(file).getAtime())).isEqualTo(first);
     tree.close(readAt(first + 10));
-    assertThat(Messages.nanos(tree.attributes(file).getAtime())).isEqualTo(first);
+    assertThat(ProtoConversions.nanos(tree.attributes(file).getAtime())).isEqualTo(first);
     long nextDay = first + 86_400_000_000_000L;
     tree.close(readAt(nextDay));
-    assertThat(Messages.nanos(tree.attributes(file).getAtime())).isEqualTo(nextDay);
+    assertThat(ProtoConversions.nanos(tree.attributes(file).getAtime())).isEqualTo(nextDay);
   }
 
   private Close.Builder readAt(long time) {
-    return Close.newBuilder().setInode(file).setNode(A).setAtime(Messages.time(time));
+    return Close.newBuilder().setInode(file).setNode(A).setAtime(ProtoConversions.time(time));
   }
 
   @Test
@@ -241,7 +241,7 @@ class SessionsTest {
   private void passTwoDays() {
     days += 2;
     Command.Builder later = Command.newBuilder();
-    later.setStamp(Messages.time(tree.now() + days * DAY_NANOS));
+    later.setStamp(ProtoConversions.time(tree.now() + days * DAY_NANOS));
     later.setOperation(Operation.newBuilder().setDropped(Dropped.newBuilder().setNode(9)));
     tree.run(later.build());
   }

@@ -3,7 +3,7 @@ package io.regionfs.metadata.state.legacy;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.metadata.state.LockTable;
-import io.regionfs.metadata.state.Replica;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.metadata.state.Tree;
 import io.regionfs.metadata.state.records.LockRights;
 import io.regionfs.proto.AcquireInodes;
@@ -79,17 +79,20 @@ class LockRightsTest {
                     .setHolder(holder)
                     .addInodes(Tree.ROOT)
                     .setTakesVital(true)));
-    Replica replica = new Replica();
-    tree.history.forEach(replica::apply);
+    MetaReplicaState replicaState = new MetaReplicaState();
+    tree.history.forEach(replicaState::apply);
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (Replica.Snapshot snapshot = replica.snapshot()) {
+    try (MetaReplicaState.Snapshot snapshot = replicaState.snapshot()) {
       snapshot.writeTo(bytes);
     }
-    replica.restore(new ByteArrayInputStream(bytes.toByteArray()));
+    replicaState.restore(new ByteArrayInputStream(bytes.toByteArray()));
 
-    assertThat(replica.<@Nullable LockRight>read(names -> names.inodes().lockRights().find(file)))
+    assertThat(
+            replicaState.<@Nullable LockRight>read(names -> names.inodes().lockRights().find(file)))
         .isEqualTo(right);
-    assertThat(replica.<Boolean>read(names -> names.inodes().delegations().isHeldSingly(Tree.ROOT)))
+    assertThat(
+            replicaState.<Boolean>read(
+                names -> names.inodes().delegations().isHeldSingly(Tree.ROOT)))
         .isTrue();
   }
 }

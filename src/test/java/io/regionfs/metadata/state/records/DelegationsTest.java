@@ -6,10 +6,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import io.regionfs.base.model.Errno;
-import io.regionfs.metadata.Messages;
-import io.regionfs.metadata.Revision;
+import io.regionfs.metadata.CommandRevision;
+import io.regionfs.metadata.ProtoConversions;
+import io.regionfs.metadata.state.MetaReplicaState;
 import io.regionfs.metadata.state.Namespace;
-import io.regionfs.metadata.state.Replica;
 import io.regionfs.metadata.state.Tree;
 import io.regionfs.proto.Command;
 import io.regionfs.proto.Delegated;
@@ -56,7 +56,7 @@ class DelegationsTest {
   /** What the node has done: one new file. */
   private Command created(String name) {
     return Command.newBuilder()
-        .setStamp(Messages.time(tree.now()))
+        .setStamp(ProtoConversions.time(tree.now()))
         .setNewInode(number++)
         .setOperation(
             Operation.newBuilder()
@@ -106,7 +106,7 @@ class DelegationsTest {
 
   @Test
   void noCommandReachesAFileThatTheHolderMade() {
-    tree.revision = Revision.LATEST;
+    tree.revision = CommandRevision.LATEST;
     Command made = created("x");
     send(batch(1).addCommands(made));
     List<Operation> commands = commandsOn(made.getNewInode());
@@ -132,7 +132,7 @@ class DelegationsTest {
 
   @Test
   void aSnapshotKeepsWhichFilesAreDelegated() throws IOException {
-    tree.revision = Revision.LATEST;
+    tree.revision = CommandRevision.LATEST;
     long first = Tree.inode(tree.run(Operation.newBuilder().setReserveInodes(60_000)));
     number = first;
     Delegated.Builder batch = batch(1);
@@ -140,20 +140,20 @@ class DelegationsTest {
       batch.addCommands(created("f" + i));
     }
     send(batch);
-    Replica replica = new Replica();
-    tree.history.forEach(replica::apply);
+    MetaReplicaState replicaState = new MetaReplicaState();
+    tree.history.forEach(replicaState::apply);
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (Replica.Snapshot snapshot = replica.snapshot()) {
+    try (MetaReplicaState.Snapshot snapshot = replicaState.snapshot()) {
       snapshot.writeTo(bytes);
     }
-    replica.restore(new ByteArrayInputStream(bytes.toByteArray()));
-    long[] held = replica.read(names -> names.inodes().delegations().of(NODE).toArray());
+    replicaState.restore(new ByteArrayInputStream(bytes.toByteArray()));
+    long[] held = replicaState.read(names -> names.inodes().delegations().of(NODE).toArray());
     assertThat(held).hasSize(60_001).startsWith(directory, first).endsWith(number - 1);
   }
 
   @Test
   void aHolderIsNotForgottenHoweverLongItIsAway() {
-    tree.revision = Revision.LATEST;
+    tree.revision = CommandRevision.LATEST;
     send(batch(1));
     tree.expire(NODE);
     tree.later(Duration.ofDays(2));
@@ -234,14 +234,15 @@ class DelegationsTest {
     send(batch(1).setBackups(backups)); // the node has not noticed yet
     assertThat(holder()).isEqualTo(NODE);
 
-    Replica replica = new Replica();
-    tree.history.forEach(replica::apply);
+    MetaReplicaState replicaState = new MetaReplicaState();
+    tree.history.forEach(replicaState::apply);
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (Replica.Snapshot snapshot = replica.snapshot()) {
+    try (MetaReplicaState.Snapshot snapshot = replicaState.snapshot()) {
       snapshot.writeTo(bytes);
     }
-    replica.restore(new ByteArrayInputStream(bytes.toByteArray()));
-    assertThat(replica.<Long>read(Namespace::fingerprint)).isEqualTo(tree.namespace.fingerprint());
+    replicaState.restore(new ByteArrayInputStream(bytes.toByteArray()));
+    assertThat(replicaState.<Long>read(Namespace::fingerprint))
+        .isEqualTo(tree.namespace.fingerprint());
     tree.expire(NODE);
     assertThat(holder()).isZero();
   }
@@ -252,23 +253,25 @@ class DelegationsTest {
     for (int i = 0; i < FILES; i++) {
       tree.create(Tree.creation(ROOT, "f" + i, FileType.FILE_TYPE_FILE));
     }
-    Replica replica = new Replica();
-    tree.history.forEach(replica::apply);
-    long before = replica.read(Namespace::fingerprint);
+    MetaReplicaState replicaState = new MetaReplicaState();
+    tree.history.forEach(replicaState::apply);
+    long before = replicaState.read(Namespace::fingerprint);
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (Replica.Snapshot snapshot = replica.snapshot()) {
+    try (MetaReplicaState.Snapshot snapshot = replicaState.snapshot()) {
       Delegated.Builder batch = batch(1).addCommands(created("x")).addCommands(created("y"));
-      replica.apply(
+      replicaState.apply(
           Command.newBuilder()
-              .setStamp(Messages.time(tree.now()))
+              .setStamp(ProtoConversions.time(tree.now()))
               .setOperation(Operation.newBuilder().setDelegated(batch))
               .build());
       snapshot.writeTo(bytes);
     }
-    long after = replica.read(Namespace::fingerprint);
-    replica.restore(new ByteArrayInputStream(bytes.toByteArray()));
-    assertThat(replica.<Long>read(Namespace::fingerprint)).isEqualTo(before).isNotEqualTo(after);
-    int holder = replica.read(names -> names.inodes().delegations().holder(directory));
+    long after = replicaState.read(Namespace::fingerprint);
+    replicaState.restore(new ByteArrayInputStream(bytes.toByteArray()));
+    assertThat(replicaState.<Long>read(Namespace::fingerprint))
+        .isEqualTo(before)
+        .isNotEqualTo(after);
+    int holder = replicaState.read(names -> names.inodes().delegations().holder(directory));
     assertThat(holder).isEqualTo(NODE);
   }
 }

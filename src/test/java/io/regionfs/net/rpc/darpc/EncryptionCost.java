@@ -1,6 +1,6 @@
 package io.regionfs.net.rpc.darpc;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.auth.ClusterSecret;
 import io.regionfs.net.auth.Secrets;
 import io.regionfs.net.auth.tls.Encryption;
@@ -91,10 +91,10 @@ public final class EncryptionCost {
       throws Exception {
     FabricSelection selection =
         FabricSelection.choose(FabricRequest.soft(), address, SoftDeviceOptions.defaults());
-    long from = Memory.allocate(LARGE);
-    long to = Memory.allocate(LARGE);
-    Memory.fill(from, LARGE, (byte) 1);
-    Memory.fill(to, LARGE, (byte) 1);
+    long from = RawMemory.allocate(LARGE);
+    long to = RawMemory.allocate(LARGE);
+    RawMemory.fill(from, LARGE, (byte) 1);
+    RawMemory.fill(to, LARGE, (byte) 1);
     try (Fabric home = selection.open(secret);
         Fabric borrower = selection.open(secret);
         FabricListener listener = home.listen(any);
@@ -109,8 +109,8 @@ public final class EncryptionCost {
             () -> connection.execute(batch, LONG));
       }
     } finally {
-      Memory.free(from);
-      Memory.free(to);
+      RawMemory.free(from);
+      RawMemory.free(to);
     }
   }
 

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 class RequirementsTest {
   @TempDir private Path root = Path.of("");
 
-  private MemoryLock lock(String limit, String capabilities) throws IOException {
+  private MemlockLimit lock(String limit, String capabilities) throws IOException {
     new FakeHost(root)
         .file(
             "proc/self/limits",
@@ -25,12 +25,12 @@ class RequirementsTest {
                 + limit
                 + "                bytes")
         .file("proc/self/status", "Name:\tjava\nCapEff:\t" + capabilities);
-    return MemoryLock.of(root);
+    return MemlockLimit.of(root);
   }
 
   @Test
   void theHardLimitOfLockedMemoryCountsUnlessPrivileged() throws IOException {
-    MemoryLock tiny = lock("65536", "0000000000000000");
+    MemlockLimit tiny = lock("65536", "0000000000000000");
     assertThat(tiny.isTiny()).isTrue();
     assertThat(tiny.lockableBytes()).isEqualTo(64 << 10);
     assertThat(tiny.text()).contains("64 KiB", "ulimit -l");

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.verbs.Access;
 import io.regionfs.net.verbs.Batch;
 import io.regionfs.net.verbs.Connection;
@@ -97,8 +97,8 @@ abstract class ConnectionLifeContract {
   @SuppressWarnings("MustBeClosedChecker") // it ends by itself
   void aConnectionThatIsMadeAgainReplacesTheOneThatEndedInFlight() throws Exception {
     long bytes = 8 << 20;
-    long lent = Memory.allocate(bytes);
-    long own = Memory.allocate(bytes);
+    long lent = RawMemory.allocate(bytes);
+    long own = RawMemory.allocate(bytes);
     try (Fabric home = open(MUTE);
         FabricListener listener = listen(home);
         Fabric borrower = open(MUTE);
@@ -112,16 +112,16 @@ abstract class ConnectionLifeContract {
             .isInstanceOf(TransferException.class);
         try (Connection next = borrower.connect(listener.address(), LONG)) {
           await("only the new one", () -> listener.connections() == 1);
-          Memory.putLong(own, round);
+          RawMemory.putLong(own, round);
           Batch last = next.newBatch();
           last.write(own, local.localKey(), remote.remoteAddress(), remote.remoteKey(), Long.BYTES);
           next.execute(last, LONG);
-          assertThat(Memory.getLong(lent)).isEqualTo(round);
+          assertThat(RawMemory.getLong(lent)).isEqualTo(round);
         }
       }
     } finally {
-      Memory.free(lent);
-      Memory.free(own);
+      RawMemory.free(lent);
+      RawMemory.free(own);
     }
   }
 }

@@ -4,7 +4,7 @@ import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.auth.ClusterSecret;
 import io.regionfs.net.verbs.Access;
 import io.regionfs.net.verbs.Batch;
@@ -44,8 +44,8 @@ class ConnectionLifeSoftTest extends ConnectionLifeContract {
   @Test
   void aPeerWhoseSendQueueIsAlwaysFullIsKept() throws Exception {
     int bytes = 64;
-    long lent = Memory.allocate(bytes);
-    long own = Memory.allocate(bytes);
+    long lent = RawMemory.allocate(bytes);
+    long own = RawMemory.allocate(bytes);
     ExecutorService threads = Executors.newCachedThreadPool();
     try (Fabric home = open(QUICK);
         FabricListener listener = listen(home);
@@ -72,8 +72,8 @@ class ConnectionLifeSoftTest extends ConnectionLifeContract {
       }
     } finally {
       threads.shutdown();
-      Memory.free(lent);
-      Memory.free(own);
+      RawMemory.free(lent);
+      RawMemory.free(own);
     }
   }
 

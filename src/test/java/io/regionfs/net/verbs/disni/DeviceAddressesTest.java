@@ -3,7 +3,7 @@ package io.regionfs.net.verbs.disni;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.io.RandomAccessFile;
 import java.nio.MappedByteBuffer;
 import java.nio.channels.FileChannel.MapMode;
@@ -56,21 +56,21 @@ class DeviceAddressesTest {
   void aSecondMappingIsTheSameMemory(@TempDir Path directory) throws Exception {
     try (RandomAccessFile file = new RandomAccessFile(directory.resolve("m").toFile(), "rw")) {
       MappedByteBuffer bytes = file.getChannel().map(MapMode.READ_WRITE, 0, 5 * HUGE);
-      long address = Memory.addressOf(bytes) + 4096 + 8;
+      long address = RawMemory.addressOf(bytes) + 4096 + 8;
       SecondMapping first = Objects.requireNonNull(SecondMapping.of(address, HUGE));
       SecondMapping second = Objects.requireNonNull(SecondMapping.of(address, HUGE));
       assertThat(second.address()).isNotEqualTo(first.address()).isNotEqualTo(address);
       assertThat((first.address() ^ address) & (HUGE - 1)).isZero();
-      Memory.putLong(first.address(), 26);
-      assertThat(Memory.getLong(address)).isEqualTo(26);
-      Memory.putLong(address + HUGE - 8, 27);
-      assertThat(Memory.getLong(second.address() + HUGE - 8)).isEqualTo(27);
+      RawMemory.putLong(first.address(), 26);
+      assertThat(RawMemory.getLong(address)).isEqualTo(26);
+      RawMemory.putLong(address + HUGE - 8, 27);
+      assertThat(RawMemory.getLong(second.address() + HUGE - 8)).isEqualTo(27);
       first.close();
       assertThat(Files.readString(Path.of("/proc/self/maps")))
           .doesNotContain(Long.toHexString(first.start()) + "-")
           .contains(Long.toHexString(second.start()) + "-");
       second.close();
-      assertThat(Memory.getLong(address)).isEqualTo(26);
+      assertThat(RawMemory.getLong(address)).isEqualTo(26);
     }
   }
 

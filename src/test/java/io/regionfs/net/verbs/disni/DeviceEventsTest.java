@@ -3,7 +3,7 @@ package io.regionfs.net.verbs.disni;
 import static io.regionfs.testing.Polling.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
@@ -53,8 +53,8 @@ class DeviceEventsTest {
     if (event.get(0) == BROKEN) {
       throw new IOException("the device is gone");
     }
-    Memory.putLong(out, event.get(0));
-    Memory.putLong(out + Long.BYTES, event.get(1));
+    RawMemory.putLong(out, event.get(0));
+    RawMemory.putLong(out + Long.BYTES, event.get(1));
     return true;
   }
 

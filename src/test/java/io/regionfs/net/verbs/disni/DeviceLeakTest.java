@@ -2,7 +2,7 @@ package io.regionfs.net.verbs.disni;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.rpc.RpcClient;
 import io.regionfs.net.rpc.RpcException;
 import io.regionfs.net.rpc.RpcServer;
@@ -49,8 +49,8 @@ class DeviceLeakTest {
   /** What a process may grow by for other reasons than a leak: 10,000 leaks of 4 KiB are found. */
   private static final long NOISE_KIB = 36 << 10;
 
-  private final long lent = Memory.allocate(4096);
-  private final long own = Memory.allocate(4096);
+  private final long lent = RawMemory.allocate(4096);
+  private final long own = RawMemory.allocate(4096);
   private Fabric home;
   private FabricListener listener;
   private Fabric borrower;
@@ -72,8 +72,8 @@ class DeviceLeakTest {
     local.close();
     borrower.close();
     home.close();
-    Memory.free(lent);
-    Memory.free(own);
+    RawMemory.free(lent);
+    RawMemory.free(own);
   }
 
   @Test
@@ -152,9 +152,9 @@ class DeviceLeakTest {
     repeat(
         "registrations",
         () -> {
-          long memory = Memory.allocate(1 << 20);
+          long memory = RawMemory.allocate(1 << 20);
           home.register(memory, 1 << 20, Access.REMOTE_WRITE).close();
-          Memory.free(memory);
+          RawMemory.free(memory);
           return null;
         });
   }

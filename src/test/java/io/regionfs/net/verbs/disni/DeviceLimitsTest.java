@@ -3,10 +3,10 @@ package io.regionfs.net.verbs.disni;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.ibm.disni.verbs.IbvPd;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.DeviceLimits;
 import io.regionfs.net.verbs.Fabric;
-import io.regionfs.net.verbs.device.MemoryLock;
+import io.regionfs.net.verbs.device.MemlockLimit;
 import org.junit.jupiter.api.Test;
 
 /** What is made of the limits that a device tells. */
@@ -49,10 +49,10 @@ class DeviceLimitsTest {
     long[] of = attributes();
     of[NativeVerbs.ODP_CAPS] = 1;
     of[NativeVerbs.ODP_RC_CAPS] = 4 | 8;
-    assertThat(limits(of).atomics()).isEqualTo(Atomics.NONE);
+    assertThat(limits(of).atomics()).isEqualTo(AtomicCapability.NONE);
     assertThat(limits(of).onDemandPaging()).isTrue();
     of[NativeVerbs.ATOMIC_CAP] = 1;
-    assertThat(limits(of).atomics()).isEqualTo(Atomics.DEVICE);
+    assertThat(limits(of).atomics()).isEqualTo(AtomicCapability.DEVICE);
     assertThat(limits(of).onDemandPaging()).as("no atomics on demand").isFalse();
     of[NativeVerbs.ODP_RC_CAPS] = 4 | 8 | 16;
     assertThat(limits(of).onDemandPaging()).isTrue();
@@ -63,9 +63,9 @@ class DeviceLimitsTest {
   @Test
   void memoryInConstantUseIsPinnedUnlessLockedMemoryIsLimited() throws Exception {
     Registrar paging = new Registrar(new IbvPd(null), limits(attributes()), true, true);
-    assertThat(paging.resident(new MemoryLock(Long.MAX_VALUE, false)).onDemand()).isFalse();
-    assertThat(paging.resident(new MemoryLock(8 << 20, true)).onDemand()).isFalse();
-    assertThat(paging.resident(new MemoryLock(64 << 20, false)).onDemand()).isTrue();
+    assertThat(paging.resident(new MemlockLimit(Long.MAX_VALUE, false)).onDemand()).isFalse();
+    assertThat(paging.resident(new MemlockLimit(8 << 20, true)).onDemand()).isFalse();
+    assertThat(paging.resident(new MemlockLimit(64 << 20, false)).onDemand()).isTrue();
   }
 
   @Test
@@ -81,11 +81,11 @@ class DeviceLimitsTest {
   @Test
   void aRefusedRegistrationNamesTheLimit() {
     DeviceLimits limits = limits(attributes());
-    MemoryLock tiny = new MemoryLock(64 << 10, false);
+    MemlockLimit tiny = new MemlockLimit(64 << 10, false);
     assertThat(Registrar.reason(limits, tiny, 3, 8192))
         .contains("64 KiB (ulimit -l)", "8 KiB are registered", "limits.conf", "LimitMEMLOCK");
     assertThat(Registrar.reason(limits, tiny, 1000, 8192)).contains("1000 memory regions");
-    assertThat(Registrar.reason(limits, new MemoryLock(64 << 10, true), 3, 8192))
+    assertThat(Registrar.reason(limits, new MemlockLimit(64 << 10, true), 3, 8192))
         .doesNotContain("ulimit");
   }
 }

@@ -2,7 +2,7 @@ package io.regionfs.net.verbs.disni;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.Fabric;
 import io.regionfs.net.verbs.TransferException.Reason;
 import io.regionfs.net.verbs.soft.Devices;
@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 /** The fabric over software devices with less than global atomics. */
 @SuppressWarnings({"MustBeClosedChecker", "NullAway.Init"}) // closed after all tests of a class
 class DisniSoftAtomicsTest {
-  private static Atomics ofTheDevice() throws IOException {
+  private static AtomicCapability ofTheDevice() throws IOException {
     try (Fabric fabric = new DisniSoftFabricTest().open(InetAddress.getLoopbackAddress())) {
       return fabric.limits().atomics();
     }
@@ -31,12 +31,12 @@ class DisniSoftAtomicsTest {
 
     @BeforeAll
     static void seat() {
-      device = new SeatedDevice(Atomics.NONE);
+      device = new SeatedDevice(AtomicCapability.NONE);
     }
 
     @Test
     void theLimitsSaySo() throws IOException {
-      assertThat(ofTheDevice()).isEqualTo(Atomics.NONE);
+      assertThat(ofTheDevice()).isEqualTo(AtomicCapability.NONE);
     }
 
     @AfterAll
@@ -78,7 +78,7 @@ class DisniSoftAtomicsTest {
 
     @Test
     void theLimitsSaySo() throws IOException {
-      assertThat(ofTheDevice()).isEqualTo(Atomics.DEVICE);
+      assertThat(ofTheDevice()).isEqualTo(AtomicCapability.DEVICE);
     }
 
     @AfterAll

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.net.verbs.Access;
 import io.regionfs.net.verbs.Batch;
@@ -50,7 +50,7 @@ class DisniSoftFabricTest extends FabricContract {
 
   @Test
   void aRefusalKeepsItsReasonIfTheKeeperSeesTheEndFirst() throws Exception {
-    long word = Memory.allocate(Long.BYTES);
+    long word = RawMemory.allocate(Long.BYTES);
     try (Fabric home = open(address());
         Fabric borrower = open(address());
         FabricListener listener = home.listen(new InetSocketAddress(address(), 0));
@@ -66,7 +66,7 @@ class DisniSoftFabricTest extends FabricContract {
               TransferException.class,
               e -> assertThat(e.reason()).isEqualTo(TransferException.Reason.REMOTE_ACCESS));
     } finally {
-      Memory.free(word);
+      RawMemory.free(word);
     }
   }
 
@@ -76,9 +76,9 @@ class DisniSoftFabricTest extends FabricContract {
     int bytes = 200_000;
     int threads = 4;
     int all = threads * bytes;
-    long from = Memory.allocate(all);
-    long to = Memory.allocate(all);
-    Memory.fill(to, all, SENT);
+    long from = RawMemory.allocate(all);
+    long to = RawMemory.allocate(all);
+    RawMemory.fill(to, all, SENT);
     byte[] sent = new byte[all];
     Arrays.fill(sent, SENT);
     try (Fabric home = open(address());
@@ -87,7 +87,7 @@ class DisniSoftFabricTest extends FabricContract {
         RegisteredMemory remote = home.register(to, all, Access.REMOTE_WRITE);
         RegisteredMemory local = borrower.register(from, all, Access.LOCAL)) {
       for (int round = 0; round < 20; round++) {
-        Memory.fill(from, all, SENT);
+        RawMemory.fill(from, all, SENT);
         CountDownLatch running = new CountDownLatch(threads);
         List<Thread> writers = new ArrayList<>();
         try (Connection connection = borrower.connect(listener.address(), Duration.ofSeconds(30))) {
@@ -104,7 +104,7 @@ class DisniSoftFabricTest extends FabricContract {
                 DaemonThreads.start(
                     () -> {
                       writeUntilItFails(connection, batch, running);
-                      Memory.fill(from + at, bytes, LATER);
+                      RawMemory.fill(from + at, bytes, LATER);
                     },
                     "writer-" + i));
           }
@@ -115,12 +115,12 @@ class DisniSoftFabricTest extends FabricContract {
         }
         Polling.await(() -> listener.connections() <= 0);
         byte[] arrived = new byte[all];
-        Memory.get(to, arrived, 0, arrived.length);
+        RawMemory.get(to, arrived, 0, arrived.length);
         assertThat(Arrays.mismatch(arrived, sent)).as("the first other byte").isEqualTo(-1);
       }
     } finally {
-      Memory.free(from);
-      Memory.free(to);
+      RawMemory.free(from);
+      RawMemory.free(to);
     }
   }
 

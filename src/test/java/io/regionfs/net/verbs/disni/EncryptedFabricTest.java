@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.auth.ClusterSecret;
 import io.regionfs.net.auth.Secrets;
 import io.regionfs.net.auth.tls.CommonEncryption;
@@ -105,9 +105,9 @@ class EncryptedFabricTest extends FabricContract {
   /** What passes between two hosts while one writes and reads the marker. */
   private String captured(@Nullable ClusterSecret known) throws Exception {
     byte[] marker = MARKER.getBytes(StandardCharsets.ISO_8859_1);
-    long from = Memory.allocate(marker.length);
-    long to = Memory.allocate(marker.length);
-    Memory.put(from, marker, 0, marker.length);
+    long from = RawMemory.allocate(marker.length);
+    long to = RawMemory.allocate(marker.length);
+    RawMemory.put(from, marker, 0, marker.length);
     try (SeatedDevice used = device(known);
         Fabric home = used.open(); // without a secret of its own, which the relay would break
         Fabric borrower = used.open();
@@ -121,12 +121,12 @@ class EncryptedFabricTest extends FabricContract {
           from, local.localKey(), remote.remoteAddress(), remote.remoteKey(), marker.length);
       connection.execute(write, LONG);
       byte[] arrived = new byte[marker.length];
-      Memory.get(to, arrived, 0, arrived.length);
+      RawMemory.get(to, arrived, 0, arrived.length);
       assertThat(arrived).isEqualTo(marker);
       return relay.recorded();
     } finally {
-      Memory.free(from);
-      Memory.free(to);
+      RawMemory.free(from);
+      RawMemory.free(to);
     }
   }
 }

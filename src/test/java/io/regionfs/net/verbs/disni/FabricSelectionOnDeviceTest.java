@@ -3,7 +3,7 @@ package io.regionfs.net.verbs.disni;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.verbs.Access;
 import io.regionfs.net.verbs.DeviceLimits;
 import io.regionfs.net.verbs.Fabric;
@@ -64,7 +64,7 @@ class FabricSelectionOnDeviceTest {
   @Test
   void theLimitsAreThoseOfTheDeviceAndRegistrationsCount() throws IOException {
     int bytes = 8192;
-    long address = Memory.allocate(bytes);
+    long address = RawMemory.allocate(bytes);
     try (Fabric fabric = choose(Wish.VERBS, null, ADDRESS).open()) {
       DeviceLimits limits = fabric.limits();
       NativeDeviceUnderTest device = new NativeDeviceUnderTest();
@@ -84,7 +84,7 @@ class FabricSelectionOnDeviceTest {
           .isInstanceOf(IOException.class)
           .hasMessageContaining("could not be registered with device " + limits.device());
     } finally {
-      Memory.free(address);
+      RawMemory.free(address);
     }
   }
 

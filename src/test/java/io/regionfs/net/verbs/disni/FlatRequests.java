@@ -2,7 +2,7 @@ package io.regionfs.net.verbs.disni;
 
 import com.ibm.disni.verbs.IbvMr;
 import com.ibm.disni.verbs.impl.NatIbvQP;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.verbs.VerbsPeer;
 import java.io.IOException;
 import java.lang.ref.Reference;
@@ -57,7 +57,7 @@ final class FlatRequests {
 
   void post(VerbsPeer peer) throws IOException {
     try {
-      NativeVerbs.postSend(((NatIbvQP) peer.qp).getObjId(), Memory.addressOf(bytes), count);
+      NativeVerbs.postSend(((NatIbvQP) peer.qp).getObjId(), RawMemory.addressOf(bytes), count);
     } finally {
       Reference.reachabilityFence(bytes);
     }

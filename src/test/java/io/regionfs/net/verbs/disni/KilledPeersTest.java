@@ -2,7 +2,7 @@ package io.regionfs.net.verbs.disni;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.rpc.RpcServer;
 import io.regionfs.net.rpc.RpcTransport;
 import io.regionfs.net.rpc.darpc.DarpcOptions;
@@ -41,7 +41,7 @@ class KilledPeersTest {
   @Test
   void leaveNothingBehind() throws Exception {
     int kills = Integer.getInteger(KILLS, 8);
-    long memory = Memory.allocate(PeerProcess.BYTES);
+    long memory = RawMemory.allocate(PeerProcess.BYTES);
     InetSocketAddress anywhere = new InetSocketAddress(RdmaUnderTest.address(), 0);
     try (Fabric home = RdmaUnderTest.open();
         FabricListener data = home.listen(anywhere);
@@ -59,7 +59,7 @@ class KilledPeersTest {
       Polling.awaitPassed(() -> assertThat(Resources.now()).isEqualTo(before));
       System.out.printf("%d peers killed: %s%n", kills, before.rdma());
     } finally {
-      Memory.free(memory);
+      RawMemory.free(memory);
     }
   }
 

@@ -12,7 +12,7 @@ import com.ibm.disni.verbs.impl.NatIbvCQ;
 import com.ibm.disni.verbs.impl.NatIbvContext;
 import com.ibm.disni.verbs.impl.NatIbvQP;
 import com.ibm.disni.verbs.impl.NatRdmaEventChannel;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.verbs.VerbsPair;
 import io.regionfs.net.verbs.VerbsPeer;
 import io.regionfs.net.verbs.VerbsPeer.Shape;
@@ -149,7 +149,7 @@ class NativeDeviceTest {
     new FlatRequests()
         .add(
             2, IbvSendWR.IBV_WR_SEND, IbvSendWR.IBV_SEND_SIGNALED | IbvSendWR.IBV_SEND_INLINE, 0, 0)
-        .piece(Memory.addressOf(clientBytes), 32, 0)
+        .piece(RawMemory.addressOf(clientBytes), 32, 0)
         .post(pair.client);
     pair.client.expect(2);
     assertThat(pair.server.expect(1).getByte_len()).isEqualTo(32);
@@ -164,7 +164,7 @@ class NativeDeviceTest {
     ByteBuffer completion = buffer(NativeVerbs.COMPLETION_BYTES);
     long deadline = System.nanoTime() + VerbsPeer.DEADLINE_MILLIS * 1_000_000L;
     long queue = ((NatIbvCQ) pair.server.cq).getObjId();
-    while (NativeVerbs.poll(queue, Memory.addressOf(completion), 1) == 0) {
+    while (NativeVerbs.poll(queue, RawMemory.addressOf(completion), 1) == 0) {
       assertThat(System.nanoTime()).isLessThan(deadline);
       Thread.onSpinWait();
     }
@@ -192,10 +192,10 @@ class NativeDeviceTest {
   @Test
   void nothingUnaskedHappensToAHealthyDevice() throws IOException {
     ByteBuffer event = buffer(NativeVerbs.EVENT_BYTES);
-    while (NativeVerbs.asyncEvent(context(), 0, Memory.addressOf(event))) {
+    while (NativeVerbs.asyncEvent(context(), 0, RawMemory.addressOf(event))) {
       // what earlier tests left
     }
-    assertThat(NativeVerbs.asyncEvent(context(), 20, Memory.addressOf(event))).isFalse();
+    assertThat(NativeVerbs.asyncEvent(context(), 20, RawMemory.addressOf(event))).isFalse();
   }
 
   @Test

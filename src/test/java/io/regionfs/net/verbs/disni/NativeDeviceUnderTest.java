@@ -5,7 +5,7 @@ import com.ibm.disni.verbs.RdmaCm;
 import com.ibm.disni.verbs.RdmaCmId;
 import com.ibm.disni.verbs.RdmaEventChannel;
 import com.ibm.disni.verbs.impl.NatIbvContext;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
@@ -29,7 +29,7 @@ final class NativeDeviceUnderTest {
     name = NativeVerbs.deviceName(handle);
     limits = ByteBuffer.allocateDirect(NativeVerbs.ATTRIBUTE_BYTES).order(ByteOrder.nativeOrder());
     int port = NativeVerbs.port(((com.ibm.disni.verbs.impl.NatCmaIdPrivate) id).getObjId());
-    NativeVerbs.queryDevice(handle, port, Memory.addressOf(limits));
+    NativeVerbs.queryDevice(handle, port, RawMemory.addressOf(limits));
     id.destroyId();
     events.destroyEventChannel();
   }

@@ -1,6 +1,6 @@
 package io.regionfs.net.verbs.disni;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.auth.ClusterSecret;
 import io.regionfs.net.rpc.RpcClient;
 import io.regionfs.net.rpc.RpcException;
@@ -73,7 +73,7 @@ final class PeerProcess {
   public static void main(String[] args) throws Exception {
     InetAddress own = InetAddress.getByName(args[0]);
     InetAddress home = InetAddress.getByName(args[1]);
-    long memory = Memory.allocate(BYTES);
+    long memory = RawMemory.allocate(BYTES);
     int key = Integer.parseInt(args[5]);
     long there = Long.parseLong(args[4]);
     InetSocketAddress data = new InetSocketAddress(home, Integer.parseInt(args[2]));

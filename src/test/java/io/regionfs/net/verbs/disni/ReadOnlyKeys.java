@@ -3,7 +3,7 @@ package io.regionfs.net.verbs.disni;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.auth.ClusterSecret;
 import io.regionfs.net.auth.Secrets;
 import io.regionfs.net.verbs.Access;
@@ -33,9 +33,9 @@ final class ReadOnlyKeys {
 
   static void check(Fabrics fabrics, InetAddress address) throws Exception {
     Path secret = Secrets.file();
-    long word = Memory.allocate(WORD);
-    long buffer = Memory.allocate(WORD);
-    Memory.putLong(word, 7);
+    long word = RawMemory.allocate(WORD);
+    long buffer = RawMemory.allocate(WORD);
+    RawMemory.putLong(word, 7);
     try (Fabric home = fabrics.open(ClusterSecret.in(secret));
         Fabric reader = fabrics.open(Secrets.forReadOnlyHost(secret));
         FabricListener listener = home.listen(new InetSocketAddress(address, 0));
@@ -44,24 +44,24 @@ final class ReadOnlyKeys {
         RegisteredMemory local = reader.register(buffer, WORD, Access.LOCAL)) {
       for (RegisteredMemory target : new RegisteredMemory[] {writable, readable}) {
         try (Connection connection = reader.connect(listener.address(), LONG)) {
-          Memory.putLong(buffer, 0);
+          RawMemory.putLong(buffer, 0);
           Batch batch = connection.newBatch();
           batch.read(
               buffer, local.localKey(), readable.remoteAddress(), readable.remoteKey(), WORD);
           connection.execute(batch, LONG);
-          assertThat(Memory.getLong(buffer)).isEqualTo(7);
+          assertThat(RawMemory.getLong(buffer)).isEqualTo(7);
 
-          Memory.putLong(buffer, 8);
+          RawMemory.putLong(buffer, 8);
           batch.clear();
           batch.write(buffer, local.localKey(), target.remoteAddress(), target.remoteKey(), WORD);
           assertThatThrownBy(() -> connection.execute(batch, LONG))
               .isInstanceOf(TransferException.class);
-          assertThat(Memory.getLongVolatile(word)).isEqualTo(7);
+          assertThat(RawMemory.getLongVolatile(word)).isEqualTo(7);
         }
       }
     } finally {
-      Memory.free(word);
-      Memory.free(buffer);
+      RawMemory.free(word);
+      RawMemory.free(buffer);
     }
   }
 }

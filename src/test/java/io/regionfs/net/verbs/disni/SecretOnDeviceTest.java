@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.errorprone.annotations.MustBeClosed;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.auth.ClusterSecret;
 import io.regionfs.net.auth.Secrets;
 import io.regionfs.net.rpc.RpcClient;
@@ -63,10 +63,10 @@ class SecretOnDeviceTest {
 
   @Test
   void memoryIsReachedWithTheSecret() throws Exception {
-    long from = Memory.allocate(BYTES);
-    long to = Memory.allocate(BYTES);
-    Memory.fill(from, BYTES, (byte) 7);
-    Memory.fill(to, BYTES, (byte) 0);
+    long from = RawMemory.allocate(BYTES);
+    long to = RawMemory.allocate(BYTES);
+    RawMemory.fill(from, BYTES, (byte) 7);
+    RawMemory.fill(to, BYTES, (byte) 0);
     try (Fabric home = fabric(secret);
         Fabric borrower = fabric(secret);
         FabricListener listener = home.listen(anyPort);
@@ -77,12 +77,12 @@ class SecretOnDeviceTest {
           Batch batch = connection.newBatch();
           batch.write(from, local.localKey(), remote.remoteAddress(), remote.remoteKey(), BYTES);
           connection.execute(batch, LONG);
-          assertThat(Memory.getLong(to)).isEqualTo(0x0707070707070707L);
+          assertThat(RawMemory.getLong(to)).isEqualTo(0x0707070707070707L);
         }
       }
     } finally {
-      Memory.free(from);
-      Memory.free(to);
+      RawMemory.free(from);
+      RawMemory.free(to);
     }
   }
 

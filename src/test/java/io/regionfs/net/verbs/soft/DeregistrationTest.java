@@ -8,7 +8,7 @@ import com.ibm.disni.verbs.IbvWC;
 import com.ibm.disni.verbs.IbvWC.IbvWcStatus;
 import com.ibm.disni.verbs.RdmaCm;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.verbs.VerbsPair;
 import io.regionfs.net.verbs.VerbsPeer;
 import io.regionfs.net.verbs.VerbsPeer.Shape;
@@ -42,7 +42,7 @@ class DeregistrationTest {
             LibC.MAP_PRIVATE | LibC.MAP_ANONYMOUS,
             -1,
             0);
-    Memory.fill(mapped, BYTES, (byte) 1);
+    RawMemory.fill(mapped, BYTES, (byte) 1);
     try (VerbsPair pair = connect()) {
       IbvMr local = pair.client.register(bytes, ALL);
       IbvMr remote = pair.server.pd.regMr(mapped, BYTES, ALL).execute().getMr();

@@ -3,8 +3,8 @@ package io.regionfs.net.verbs.soft;
 import com.ibm.disni.verbs.IbvMr;
 import com.ibm.disni.verbs.IbvSendWR;
 import com.ibm.disni.verbs.IbvSge;
-import io.regionfs.base.posix.Memory;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.base.posix.RawMemory;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.DeviceLimits;
 import io.regionfs.net.verbs.soft.SoftPostSend.Work;
 import java.io.IOException;
@@ -41,17 +41,17 @@ public final class Devices {
             null));
   }
 
-  static SoftDevice withAtomics(Atomics atomics) {
-    return atomics == Atomics.GLOBAL ? with(USUAL) : new Card(atomics, new MemoryTable());
+  static SoftDevice withAtomics(AtomicCapability atomics) {
+    return atomics == AtomicCapability.GLOBAL ? with(USUAL) : new Card(atomics, new MemoryTable());
   }
 
   /** Gives the key of deregistered memory to the next registration. */
   public static SoftDevice likeMlx5() {
-    return new Card(Atomics.DEVICE, new ReusedKeys());
+    return new Card(AtomicCapability.DEVICE, new ReusedKeys());
   }
 
   public static SoftDevice likeIwarp() {
-    return new Card(Atomics.NONE, new MemoryTable()) {
+    return new Card(AtomicCapability.NONE, new MemoryTable()) {
       @Override
       public String transport() {
         return DeviceLimits.IWARP;
@@ -70,15 +70,15 @@ public final class Devices {
   }
 
   private static class Card extends SoftDevice {
-    private final Atomics atomics;
+    private final AtomicCapability atomics;
 
-    Card(Atomics atomics, MemoryTable memory) {
+    Card(AtomicCapability atomics, MemoryTable memory) {
       super(USUAL, memory);
       this.atomics = atomics;
     }
 
     @Override
-    public Atomics atomics() {
+    public AtomicCapability atomics() {
       return atomics;
     }
 
@@ -122,12 +122,12 @@ public final class Devices {
     /** A processor's change between the two steps is lost. The pause makes that likely. */
     @Override
     synchronized long atomically(long header, long address) {
-      long old = Memory.getLongVolatile(address);
+      long old = RawMemory.getLongVolatile(address);
       long operand = Wire.operand(header);
       boolean adds = Wire.type(header) == Wire.FETCH_AND_ADD;
       LockSupport.parkNanos(10_000);
       if (adds || old == operand) {
-        Memory.putLongVolatile(address, adds ? old + operand : Wire.swap(header));
+        RawMemory.putLongVolatile(address, adds ? old + operand : Wire.swap(header));
       }
       return old;
     }

@@ -2,7 +2,7 @@ package io.regionfs.net.verbs.soft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.verbs.Access;
 import io.regionfs.net.verbs.Batch;
 import io.regionfs.net.verbs.Connection;
@@ -21,20 +21,20 @@ class ReorderedWritesTest {
   private static final int WORD = Long.BYTES;
   private static final int BYTES = Batch.MAX_OPERATIONS * WORD;
 
-  private final long from = Memory.allocate(BYTES);
-  private final long to = Memory.allocate(BYTES);
+  private final long from = RawMemory.allocate(BYTES);
+  private final long to = RawMemory.allocate(BYTES);
 
   @BeforeEach
   void number() {
     for (long i = 0; i < Batch.MAX_OPERATIONS; i++) {
-      Memory.putLong(from + i * WORD, i + 1);
+      RawMemory.putLong(from + i * WORD, i + 1);
     }
   }
 
   @AfterEach
   void free() {
-    Memory.free(from);
-    Memory.free(to);
+    RawMemory.free(from);
+    RawMemory.free(to);
   }
 
   @Test
@@ -51,14 +51,14 @@ class ReorderedWritesTest {
       for (long last = 0; last < Batch.MAX_OPERATIONS; last++) {
         batch.write(from + last * WORD, local.localKey(), there, remote.remoteKey(), WORD);
         connection.execute(batch, LONG);
-        assertThat(Memory.getLongVolatile(to)).as("the last of the writes").isEqualTo(last + 1);
+        assertThat(RawMemory.getLongVolatile(to)).as("the last of the writes").isEqualTo(last + 1);
       }
 
       batch.clear();
       batch.write(from, local.localKey(), there, remote.remoteKey(), WORD);
       batch.writePart(from + WORD, local.localKey(), there, remote.remoteKey(), WORD);
       connection.execute(batch, LONG);
-      assertThat(Memory.getLongVolatile(to)).as("the device does reorder").isOne();
+      assertThat(RawMemory.getLongVolatile(to)).as("the device does reorder").isOne();
     }
   }
 
@@ -77,7 +77,7 @@ class ReorderedWritesTest {
       for (long last = 0; last < Batch.MAX_OPERATIONS; last++) {
         batch.write(from + last * WORD, local.localKey(), there, remote.remoteKey(), WORD);
         connection.execute(batch, LONG);
-        assertThat(Memory.getLongVolatile(to)).as("the last of the writes").isEqualTo(last + 1);
+        assertThat(RawMemory.getLongVolatile(to)).as("the last of the writes").isEqualTo(last + 1);
       }
       assertThat(relay.reversed()).isZero();
 
@@ -87,8 +87,8 @@ class ReorderedWritesTest {
       batch.write(from + 2 * WORD, local.localKey(), there, remote.remoteKey(), 2 * WORD);
       connection.execute(batch, LONG);
       assertThat(relay.reversed()).isOne();
-      assertThat(Memory.getLongVolatile(to)).isEqualTo(3);
-      assertThat(Memory.getLongVolatile(to + WORD)).isEqualTo(4);
+      assertThat(RawMemory.getLongVolatile(to)).isEqualTo(3);
+      assertThat(RawMemory.getLongVolatile(to + WORD)).isEqualTo(4);
     }
   }
 }

@@ -2,7 +2,7 @@ package io.regionfs.net.verbs.soft;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import com.ibm.disni.verbs.RdmaProvider;
-import io.regionfs.net.verbs.Atomics;
+import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.DeviceUnderTest;
 import io.regionfs.net.verbs.Fabric;
 import io.regionfs.net.verbs.disni.FabricRequest;
@@ -19,7 +19,7 @@ public final class SeatedDevice implements DeviceUnderTest {
   private final @Nullable RdmaProvider before;
 
   @MustBeClosed
-  public SeatedDevice(Atomics atomics) {
+  public SeatedDevice(AtomicCapability atomics) {
     this(Devices.withAtomics(atomics));
   }
 

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.ibm.disni.verbs.IbvMr;
 import com.ibm.disni.verbs.RdmaCm;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.verbs.VerbsContract;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -43,7 +43,7 @@ class SoftVerbsTest extends VerbsContract {
 
   @Test
   void theDevicesAddressHasTheSamePlaceInItsPage() throws IOException {
-    long address = Memory.addressOf(serverBytes);
+    long address = RawMemory.addressOf(serverBytes);
     assertThatThrownBy(() -> SoftDevice.register(pair.server.pd, address, 8, 0, address + 1))
         .isInstanceOf(IOException.class);
   }

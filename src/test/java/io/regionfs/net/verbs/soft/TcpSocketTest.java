@@ -3,7 +3,7 @@ package io.regionfs.net.verbs.soft;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import org.junit.jupiter.api.Test;
@@ -26,17 +26,17 @@ class TcpSocketTest {
   }
 
   private static String congestionControl(int socket) throws IOException {
-    long raw = Memory.allocate(NAME_BYTES + Integer.BYTES);
+    long raw = RawMemory.allocate(NAME_BYTES + Integer.BYTES);
     try {
-      Memory.putInt(raw + NAME_BYTES, NAME_BYTES);
+      RawMemory.putInt(raw + NAME_BYTES, NAME_BYTES);
       TcpSocket.check(
           LibC.INSTANCE.getsockopt(socket, IPPROTO_TCP, TCP_CONGESTION, raw, raw + NAME_BYTES),
           "getsockopt");
       byte[] name = new byte[NAME_BYTES];
-      Memory.get(raw, name, 0, NAME_BYTES);
+      RawMemory.get(raw, name, 0, NAME_BYTES);
       return new String(name, StandardCharsets.US_ASCII).replaceAll("\\x00.*", "");
     } finally {
-      Memory.free(raw);
+      RawMemory.free(raw);
     }
   }
 }

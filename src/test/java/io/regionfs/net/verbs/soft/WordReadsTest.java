@@ -2,7 +2,7 @@ package io.regionfs.net.verbs.soft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.net.verbs.Access;
 import io.regionfs.net.verbs.Batch;
 import io.regionfs.net.verbs.Connection;
@@ -30,16 +30,16 @@ class WordReadsTest {
   private static void count(long address, AtomicBoolean ends) {
     for (int count = 0; !ends.get(); count++) {
       for (int offset = 0; offset < BYTES; offset += Long.BYTES) {
-        Memory.putLong(address + offset, Integer.toUnsignedLong(count) * 0x1_0000_0001L);
+        RawMemory.putLong(address + offset, Integer.toUnsignedLong(count) * 0x1_0000_0001L);
       }
     }
   }
 
   @Test
   void alignedWordsAreWholeWhereverAReadBegins() throws Exception {
-    long from = Memory.allocate(BYTES);
-    long to = Memory.allocate(READS * BYTES);
-    Memory.fill(from, BYTES, (byte) 0);
+    long from = RawMemory.allocate(BYTES);
+    long to = RawMemory.allocate(READS * BYTES);
+    RawMemory.fill(from, BYTES, (byte) 0);
     Random random = new Random(1);
     AtomicBoolean ends = new AtomicBoolean();
     Thread counter = new Thread(() -> count(from, ends), "counter");
@@ -67,14 +67,14 @@ class WordReadsTest {
         LongStream words =
             LongStream.iterate(0, at -> at < READS * BYTES, at -> at + Long.BYTES)
                 .filter(at -> at % BYTES != 0) // the first word of a read may be a part
-                .map(at -> Memory.getLong(to + at));
+                .map(at -> RawMemory.getLong(to + at));
         assertThat(words.filter(WordReadsTest::isTorn).mapToObj(Long::toHexString)).isEmpty();
       }
     } finally {
       ends.set(true);
       counter.join();
-      Memory.free(from);
-      Memory.free(to);
+      RawMemory.free(from);
+      RawMemory.free(to);
     }
   }
 }

@@ -7,8 +7,8 @@ import io.regionfs.base.posix.LibC;
 import io.regionfs.fs.fuse.cache.names.KernelNames.Entry;
 import io.regionfs.fs.fuse.cache.names.KernelNames.Suspect;
 import io.regionfs.fs.fuse.cache.own.KernelInodes;
-import io.regionfs.fs.fuse.cache.own.OwnCalls;
-import io.regionfs.fs.fuse.cache.own.OwnDescriptors;
+import io.regionfs.fs.fuse.cache.own.SelfMountCalls;
+import io.regionfs.fs.fuse.cache.own.SelfMountDescriptors;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,10 +21,10 @@ import java.util.regex.Pattern;
 /**
  * Takes a changed name out of the kernel's cache without the lock of its directory.
  *
- * <p>One of the {@link OwnCalls} opens the name, and gets ESTALE for the directory's attributes.
- * The kernel repeats that walk and trusts no cached name in it, so it unhashes the outdated dentry.
- * Only then does it need the lock, to make a new one. So no other walk can find the old dentry once
- * the call has returned or sleeps on that lock.
+ * <p>One of the {@link SelfMountCalls} opens the name, and gets ESTALE for the directory's
+ * attributes. The kernel repeats that walk and trusts no cached name in it, so it unhashes the
+ * outdated dentry. Only then does it need the lock, to make a new one. So no other walk can find
+ * the old dentry once the call has returned or sleeps on that lock.
  *
  * <p>Thread-safe. Source: LOOKUP_REVAL, lookup_fast and lookup_slow in fs/namei.c.
  */
@@ -35,8 +35,8 @@ public final class ForcedLookups {
   private static final Pattern LOCK_WAIT = Pattern.compile("lookup|walk|rwsem|down_read|^0$");
 
   private final KernelNames names;
-  private final OwnCalls calls;
-  private final OwnDescriptors descriptors;
+  private final SelfMountCalls calls;
+  private final SelfMountDescriptors descriptors;
   private final Map<Entry, Walk> byName = new ConcurrentHashMap<>();
 
   /** The walks that are about to get their ESTALE, by thread. */
@@ -54,7 +54,7 @@ public final class ForcedLookups {
     }
   }
 
-  public ForcedLookups(KernelNames names, OwnCalls calls) {
+  public ForcedLookups(KernelNames names, SelfMountCalls calls) {
     this.descriptors = calls.descriptors;
     this.names = names;
     this.calls = calls;
@@ -82,7 +82,7 @@ public final class ForcedLookups {
     }
   }
 
-  /** Called before one of the {@link OwnCalls} gets attributes. */
+  /** Called before one of the {@link SelfMountCalls} gets attributes. */
   public void beforeAttributes(InodeId nodeId, int sender) {
     int thread = descriptors.callerOf(sender);
     Walk walk = beginning.get(thread);

@@ -13,7 +13,7 @@ import io.regionfs.fs.OpenDirectory;
 import io.regionfs.fs.fuse.cache.names.KernelNames.Entry;
 import io.regionfs.fs.fuse.cache.names.KernelNames.Suspect;
 import io.regionfs.fs.fuse.cache.notices.KernelNotifier;
-import io.regionfs.fs.fuse.cache.own.OwnCalls;
+import io.regionfs.fs.fuse.cache.own.SelfMountCalls;
 import io.regionfs.fs.fuse.protocol.NodeIds;
 import java.time.Duration;
 import java.util.HashMap;
@@ -209,7 +209,7 @@ public final class NameInvalidator implements AutoCloseable {
         names.onUnused(directory, name, inode);
         done.complete(true);
       });
-      return OwnCalls.await(done, patience);
+      return SelfMountCalls.await(done, patience);
     } finally {
       inFlight.decrementAndGet();
     }

@@ -4,7 +4,7 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.Name;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.fuse.protocol.FuseChannel;
 import io.regionfs.fs.fuse.protocol.ReplyLayout.Header;
 import io.regionfs.fs.fuse.protocol.ReplyLayout.InvalidEntry;
@@ -48,16 +48,16 @@ public final class KernelNotifier implements AutoCloseable {
   /** Also drops pages, unless the offset is negative. See {@link PageInvalidator} for that wait. */
   @CanIgnoreReturnValue
   public static boolean invalidate(FuseChannel channel, long inode, long offset, long length) {
-    long notice = Memory.allocate(InvalidInode.END);
+    long notice = RawMemory.allocate(InvalidInode.END);
     try {
-      Memory.putLong(notice + InvalidInode.INODE, inode);
-      Memory.putLong(notice + InvalidInode.OFFSET, offset);
-      Memory.putLong(notice + InvalidInode.LENGTH, offset + length < 0 ? 0 : length); // 0: all
+      RawMemory.putLong(notice + InvalidInode.INODE, inode);
+      RawMemory.putLong(notice + InvalidInode.OFFSET, offset);
+      RawMemory.putLong(notice + InvalidInode.LENGTH, offset + length < 0 ? 0 : length); // 0: all
       int errno = write(channel, notice, INVAL_INODE, InvalidInode.END);
       check(INVAL_INODE, errno);
       return errno != Errno.ENOENT.code();
     } finally {
-      Memory.free(notice);
+      RawMemory.free(notice);
     }
   }
 
@@ -70,23 +70,23 @@ public final class KernelNotifier implements AutoCloseable {
    */
   public void dropName(long directory, Name name, boolean expireOnly) {
     int bytes = InvalidEntry.NAME + name.length() + 1;
-    long notice = Memory.allocate(bytes);
+    long notice = RawMemory.allocate(bytes);
     try {
-      Memory.putLong(notice + InvalidEntry.PARENT, directory);
-      Memory.putInt(notice + InvalidEntry.NAME_LENGTH, name.length());
-      Memory.putInt(notice + InvalidEntry.FLAGS, expireOnly ? InvalidEntry.EXPIRE_ONLY : 0);
-      Memory.put(notice + InvalidEntry.NAME, name.bytes(), 0, name.length());
-      Memory.putByte(notice + bytes - 1, (byte) 0);
+      RawMemory.putLong(notice + InvalidEntry.PARENT, directory);
+      RawMemory.putInt(notice + InvalidEntry.NAME_LENGTH, name.length());
+      RawMemory.putInt(notice + InvalidEntry.FLAGS, expireOnly ? InvalidEntry.EXPIRE_ONLY : 0);
+      RawMemory.put(notice + InvalidEntry.NAME, name.bytes(), 0, name.length());
+      RawMemory.putByte(notice + bytes - 1, (byte) 0);
       check(INVAL_ENTRY, write(channel, notice, INVAL_ENTRY, bytes));
     } finally {
-      Memory.free(notice);
+      RawMemory.free(notice);
     }
   }
 
   static int write(FuseChannel channel, long notice, int code, int bytes) {
-    Memory.putInt(notice + Header.LENGTH, bytes);
-    Memory.putInt(notice + Header.ERROR, code);
-    Memory.putLong(notice + Header.UNIQUE, 0);
+    RawMemory.putInt(notice + Header.LENGTH, bytes);
+    RawMemory.putInt(notice + Header.ERROR, code);
+    RawMemory.putLong(notice + Header.UNIQUE, 0);
     return channel.tell(notice, bytes);
   }
 

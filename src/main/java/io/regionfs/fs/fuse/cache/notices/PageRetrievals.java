@@ -1,6 +1,6 @@
 package io.regionfs.fs.fuse.cache.notices;
 
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.SystemEnvironment;
 import io.regionfs.fs.fuse.protocol.FuseChannel;
 import io.regionfs.fs.fuse.protocol.ReplyLayout;
@@ -66,15 +66,15 @@ public final class PageRetrievals {
   }
 
   private boolean send(long number, long inode, long offset, int length) {
-    long notice = Memory.allocate(END);
+    long notice = RawMemory.allocate(END);
     try {
-      Memory.putLong(notice + UNIQUE, number);
-      Memory.putLong(notice + INODE, inode);
-      Memory.putLong(notice + OFFSET, offset);
-      Memory.putLong(notice + LENGTH, length);
+      RawMemory.putLong(notice + UNIQUE, number);
+      RawMemory.putLong(notice + INODE, inode);
+      RawMemory.putLong(notice + OFFSET, offset);
+      RawMemory.putLong(notice + LENGTH, length);
       return KernelNotifier.write(channel, notice, RETRIEVE, END) == 0;
     } finally {
-      Memory.free(notice);
+      RawMemory.free(notice);
     }
   }
 

@@ -2,7 +2,7 @@ package io.regionfs.fs.fuse.cache.notices;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.fuse.protocol.FuseChannel;
 import io.regionfs.fs.fuse.protocol.ReplyLayout.Header;
 import java.util.Queue;
@@ -40,9 +40,9 @@ public final class SizeNotices implements AutoCloseable {
     try {
       long message = mapping + HALF - DATA;
 
-      Memory.putLong(message + INODE, inode);
-      Memory.putLong(message + OFFSET, size - 1);
-      Memory.putLong(message + LENGTH, 1);
+      RawMemory.putLong(message + INODE, inode);
+      RawMemory.putLong(message + OFFSET, size - 1);
+      RawMemory.putLong(message + LENGTH, 1);
       int errno = KernelNotifier.write(channel, message, STORE, DATA + 1);
       KernelNotifier.check(STORE, errno == Errno.EFAULT.code() ? 0 : errno);
       return errno == Errno.EFAULT.code();

@@ -2,7 +2,7 @@ package io.regionfs.fs.fuse.cache.own;
 
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.Syscalls;
 import io.regionfs.base.threads.DaemonThreads;
 import java.util.Set;
@@ -73,13 +73,13 @@ public final class AttributeRefresh {
       LOG.debug("inode {} is not refreshed: the kernel does not know it", inode);
       return;
     }
-    long times = Memory.allocate(TIMES_BYTES);
-    Memory.putLong(times, 0);
-    Memory.putLong(times + 8, LibC.UTIME_NOW);
-    Memory.putLong(times + 16, 0);
-    Memory.putLong(times + 24, LibC.UTIME_OMIT);
+    long times = RawMemory.allocate(TIMES_BYTES);
+    RawMemory.putLong(times, 0);
+    RawMemory.putLong(times + 8, LibC.UTIME_NOW);
+    RawMemory.putLong(times + 16, 0);
+    RawMemory.putLong(times + 24, LibC.UTIME_OMIT);
     long result =
-        OwnDescriptors.withText(
+        SelfMountDescriptors.withText(
             new byte[0],
             empty ->
                 inodes.descriptors.call(
@@ -87,7 +87,7 @@ public final class AttributeRefresh {
     if (result != 0) {
       LOG.debug("inode {} has no attributes: errno {}", inode, -result);
     }
-    Memory.free(times);
+    RawMemory.free(times);
     inodes.descriptors.close(file);
   }
 }

@@ -30,7 +30,7 @@ public final class HiddenDirectory {
 
   private final String name;
   private final KernelNotifier notifier;
-  private final OwnDescriptors descriptors;
+  private final SelfMountDescriptors descriptors;
   private final Consumer<InodeId> lookedUp;
   private final Consumer<InodeId> forgotten;
 
@@ -49,7 +49,7 @@ public final class HiddenDirectory {
   public HiddenDirectory(
       long mountId,
       KernelNotifier notifier,
-      OwnDescriptors descriptors,
+      SelfMountDescriptors descriptors,
       Consumer<InodeId> lookedUp,
       Consumer<InodeId> forgotten) {
     this.name = ".regionfs-" + Long.toHexString(mountId);

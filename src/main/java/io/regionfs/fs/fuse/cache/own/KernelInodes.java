@@ -2,7 +2,7 @@ package io.regionfs.fs.fuse.cache.own;
 
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.Syscalls;
 import io.regionfs.base.posix.processes.SharedMappings;
 import java.nio.file.Path;
@@ -22,12 +22,12 @@ public final class KernelInodes {
   final Path mountPoint;
 
   /** Takes all descriptors that this class returns. */
-  public final OwnDescriptors descriptors;
+  public final SelfMountDescriptors descriptors;
 
   private final long device;
   private final HiddenDirectory hidden;
 
-  public KernelInodes(Path mountPoint, HiddenDirectory hidden, OwnDescriptors descriptors) {
+  public KernelInodes(Path mountPoint, HiddenDirectory hidden, SelfMountDescriptors descriptors) {
     this.hidden = hidden;
     this.mountPoint = mountPoint;
     this.descriptors = descriptors;
@@ -58,19 +58,19 @@ public final class KernelInodes {
     if (root < 0) {
       return root;
     }
-    long handle = Memory.allocate(8 + HANDLE_BYTES);
+    long handle = RawMemory.allocate(8 + HANDLE_BYTES);
     try {
-      Memory.putInt(handle, HANDLE_BYTES);
-      Memory.putInt(handle + 4, FILEID_INO64_GEN);
-      Memory.putInt(handle + 8, (int) (inode.value() >>> 32));
-      Memory.putInt(handle + 12, (int) inode.value());
-      Memory.putInt(handle + 16, 0); // the generation, which is 0 for all our inodes
+      RawMemory.putInt(handle, HANDLE_BYTES);
+      RawMemory.putInt(handle + 4, FILEID_INO64_GEN);
+      RawMemory.putInt(handle + 8, (int) (inode.value() >>> 32));
+      RawMemory.putInt(handle + 12, (int) inode.value());
+      RawMemory.putInt(handle + 16, 0); // the generation, which is 0 for all our inodes
       return descriptors.known(root).device() == device
           ? (int)
               descriptors.call(Syscalls.OPEN_BY_HANDLE_AT, root, handle, O_PATH | LibC.O_CLOEXEC, 0)
           : -1;
     } finally {
-      Memory.free(handle);
+      RawMemory.free(handle);
       descriptors.close(root);
     }
   }

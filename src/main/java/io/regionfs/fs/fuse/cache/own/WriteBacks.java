@@ -13,7 +13,7 @@ import io.regionfs.fs.fuse.protocol.ReplyLayout;
 import io.regionfs.fs.fuse.protocol.Request;
 import io.regionfs.fs.fuse.protocol.RequestLayout.Handle;
 import io.regionfs.fs.fuse.transport.RequestGate;
-import io.regionfs.memory.Changes.Range;
+import io.regionfs.memory.WrittenRanges.Range;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -38,12 +38,12 @@ public final class WriteBacks {
   private static final long HANDLE = 0;
 
   private final KernelNotifier notifier;
-  private final OwnCalls ownCalls;
+  private final SelfMountCalls selfMountCalls;
   private final RequestGate gate;
   private final Runnable waiting;
 
   /** Always isolated: a killed node cannot answer a flush, and no signal ends that wait. */
-  private final OwnDescriptors descriptors;
+  private final SelfMountDescriptors descriptors;
 
   private final Executor closing = DaemonThreads.pool(8, "fuse-write-back");
   private final AtomicInteger inFlight = new AtomicInteger();
@@ -64,15 +64,15 @@ public final class WriteBacks {
    * @param waiting called when the calling thread begins to wait for the answers to requests
    */
   public WriteBacks(
-      KernelNotifier notifier, OwnCalls ownCalls, RequestGate gate, Runnable waiting) {
+      KernelNotifier notifier, SelfMountCalls selfMountCalls, RequestGate gate, Runnable waiting) {
     this.notifier = notifier;
-    this.ownCalls = ownCalls;
+    this.selfMountCalls = selfMountCalls;
     this.gate = gate;
     this.waiting = waiting;
-    this.descriptors = new OwnDescriptors(gate);
+    this.descriptors = new SelfMountDescriptors(gate);
   }
 
-  public OwnDescriptors descriptors() {
+  public SelfMountDescriptors descriptors() {
     return descriptors;
   }
 
@@ -143,7 +143,7 @@ public final class WriteBacks {
   }
 
   private @Nullable Opened open(InodeId inode) {
-    int path = ownCalls.openFile(inode);
+    int path = selfMountCalls.openFile(inode);
     if (path < 0) {
       return null;
     }
@@ -151,9 +151,9 @@ public final class WriteBacks {
     int self = LibC.INSTANCE.gettid();
     opening.put(self, inode);
     // With O_NONBLOCK, the open does not wait for a program's F_SETLEASE.
-    int descriptor = descriptors.open(ownCalls.descriptors.pathOf(path), LibC.O_NONBLOCK);
+    int descriptor = descriptors.open(selfMountCalls.descriptors.pathOf(path), LibC.O_NONBLOCK);
     opening.remove(self);
-    ownCalls.descriptors.close(path);
+    selfMountCalls.descriptors.close(path);
     if (descriptor < 0) {
       gate.leave();
       return null;

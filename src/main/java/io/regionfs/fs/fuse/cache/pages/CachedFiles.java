@@ -20,7 +20,7 @@ final class CachedFiles {
 
   private static final int MOST_STREAMED = 1024;
 
-  private final ConcurrentHashMap<InodeId, PageKeeper> files = new ConcurrentHashMap<>();
+  private final ConcurrentHashMap<InodeId, KernelFileUpdater> files = new ConcurrentHashMap<>();
 
   /** Files that were overwritten in large pieces. The last bits of a number are its index. */
   private final AtomicLongArray streamed = new AtomicLongArray(MOST_STREAMED);
@@ -36,8 +36,8 @@ final class CachedFiles {
   }
 
   /** Keeps the file here during a request, also if it is opened or closed meanwhile. */
-  void whileChanging(InodeId inode, Consumer<PageKeeper> request) {
-    PageKeeper file = hold(inode, held -> held.state.onChanging(true));
+  void whileChanging(InodeId inode, Consumer<KernelFileUpdater> request) {
+    KernelFileUpdater file = hold(inode, held -> held.state.onChanging(true));
     try {
       request.accept(file);
     } finally {
@@ -55,37 +55,37 @@ final class CachedFiles {
     return streamed.get(Math.floorMod(inode.value(), MOST_STREAMED)) == inode.value();
   }
 
-  @Nullable PageKeeper find(InodeId inode) {
+  @Nullable KernelFileUpdater find(InodeId inode) {
     return files.get(inode);
   }
 
   /** A file of which nothing is known, and that is not kept here. */
-  PageKeeper create(InodeId inode) {
-    return new PageKeeper(inode, fileSystem, kernel.new OfFile(inode), new ReentrantLock());
+  KernelFileUpdater create(InodeId inode) {
+    return new KernelFileUpdater(inode, fileSystem, kernel.new OfFile(inode), new ReentrantLock());
   }
 
-  Collection<PageKeeper> all() {
+  Collection<KernelFileUpdater> all() {
     return files.values();
   }
 
-  PageKeeper open(InodeId inode, KernelFile.Open open) {
+  KernelFileUpdater open(InodeId inode, KernelFile.Open open) {
     if (open.writes) {
       versions.forget(inode);
     }
     return hold(inode, file -> file.state.onOpened(open));
   }
 
-  private PageKeeper hold(InodeId inode, Consumer<PageKeeper> count) {
+  private KernelFileUpdater hold(InodeId inode, Consumer<KernelFileUpdater> count) {
     return files.compute(
         inode,
         (id, known) -> {
-          PageKeeper file = known == null ? create(id) : known;
+          KernelFileUpdater file = known == null ? create(id) : known;
           count.accept(file);
           return file;
         });
   }
 
-  void release(PageKeeper file) {
+  void release(KernelFileUpdater file) {
     file.state.noteVersionIn(versions, file.inode);
     if (file.state.isSealed() || !file.state.isCurrent() || files.mappingCount() > MOST) {
       removeIfClosed(file.inode);
@@ -96,14 +96,14 @@ final class CachedFiles {
     files.computeIfPresent(inode, (id, file) -> isNeeded(file) ? file : null);
   }
 
-  private boolean isNeeded(PageKeeper file) {
+  private boolean isNeeded(KernelFileUpdater file) {
     return file.state.isInUse() || (file.state.hasLeftPages() && files.mappingCount() <= MOST);
   }
 
   /** The kernel has no pages of the file any more. */
   void forget(InodeId inode) {
     versions.forget(inode);
-    PageKeeper file = find(inode);
+    KernelFileUpdater file = find(inode);
     if (file != null) {
       file.state.takeLeftPages();
       removeIfClosed(inode);

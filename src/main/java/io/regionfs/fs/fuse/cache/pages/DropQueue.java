@@ -8,7 +8,7 @@ import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.base.threads.Workers;
 import io.regionfs.fs.OpenFile;
-import io.regionfs.memory.Changes.Range;
+import io.regionfs.memory.WrittenRanges.Range;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;

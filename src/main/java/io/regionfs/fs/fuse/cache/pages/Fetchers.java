@@ -15,7 +15,7 @@ import java.util.function.IntFunction;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The threads, buffers and counts that the {@link BytesAhead} of all files share. Thread-safe. */
+/** The threads, buffers and counts that the {@link ReadAhead} of all files share. Thread-safe. */
 final class Fetchers implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Fetchers.class);
 

@@ -7,7 +7,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
-/** All that {@link PageKeeper} does to one inode of the kernel, and its time and threads. */
+/** All that {@link KernelFileUpdater} does to one inode of the kernel, and its time and threads. */
 interface Kernel {
   /** Whether the write-back of the last page zeroes all beyond the size, as from Linux 6.17. */
   boolean zeroesAtWriteBack();

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * What the kernel has of one file: descriptors, pages and a size (decision 77). This state machine
  * only decides, in its caller's thread. It is given the time, and touches no byte of a page. {@link
- * PageKeeper} carries out what it decides.
+ * KernelFileUpdater} carries out what it decides.
  *
  * <h2>Whether the pages are current (decision 44)</h2>
  *

@@ -10,10 +10,10 @@ import io.regionfs.base.posix.processes.ThreadState;
 import io.regionfs.base.threads.SystemEnvironment;
 import io.regionfs.fs.fuse.cache.notices.KernelNotifier;
 import io.regionfs.fs.fuse.cache.notices.PageInvalidator;
-import io.regionfs.fs.fuse.cache.own.OwnCalls;
-import io.regionfs.fs.fuse.cache.own.OwnDescriptors;
+import io.regionfs.fs.fuse.cache.own.SelfMountCalls;
+import io.regionfs.fs.fuse.cache.own.SelfMountDescriptors;
 import io.regionfs.fs.fuse.cache.own.WriteBacks;
-import io.regionfs.memory.Changes.Range;
+import io.regionfs.memory.WrittenRanges.Range;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
@@ -35,9 +35,9 @@ final class MountedKernel {
   private final PageInvalidator pages;
   private final DropQueue drops;
   private final KernelNotifier notifier;
-  private final OwnCalls ownCalls;
+  private final SelfMountCalls selfMountCalls;
   private final WriteBacks writeBacks;
-  private final OwnDescriptors descriptors;
+  private final SelfMountDescriptors descriptors;
 
   /** The answers for the node's own GETATTR requests, by the thread that causes them. */
   private final Map<Integer, Supplier<Attributes>> answers = new ConcurrentHashMap<>();
@@ -46,14 +46,14 @@ final class MountedKernel {
       PageInvalidator pages,
       DropQueue drops,
       KernelNotifier notifier,
-      OwnCalls ownCalls,
+      SelfMountCalls selfMountCalls,
       WriteBacks writeBacks) {
     this.writeBacks = writeBacks;
     this.pages = pages;
     this.drops = drops;
     this.notifier = notifier;
-    this.ownCalls = ownCalls;
-    this.descriptors = ownCalls.descriptors;
+    this.selfMountCalls = selfMountCalls;
+    this.descriptors = selfMountCalls.descriptors;
   }
 
   /** The answer to a GETATTR of this thread if the node has caused it; otherwise null. */
@@ -63,9 +63,9 @@ final class MountedKernel {
     return answer == null ? null : answer.get();
   }
 
-  /** Whether a request of this thread comes from one of the {@link OwnCalls}. */
+  /** Whether a request of this thread comes from one of the {@link SelfMountCalls}. */
   boolean isOwn(int thread) {
-    return ownCalls.includes(thread);
+    return selfMountCalls.includes(thread);
   }
 
   final class OfFile implements Kernel {
@@ -117,9 +117,9 @@ final class MountedKernel {
     }
 
     private Reach openAndRun(Consumer<Inode> work) {
-      int descriptor = ownCalls.openFile(file);
+      int descriptor = selfMountCalls.openFile(file);
       if (descriptor < 0) {
-        return descriptor == OwnCalls.LATE ? Reach.LATE : Reach.IMPOSSIBLE;
+        return descriptor == SelfMountCalls.LATE ? Reach.LATE : Reach.IMPOSSIBLE;
       }
       try {
         work.accept(new Opened(descriptor));
@@ -189,10 +189,10 @@ final class MountedKernel {
         answers.put(
             self,
             () ->
-                PageKeeper.withSize(
+                KernelFileUpdater.withSize(
                     told, Math.min(descriptors.known(own).size(), size.getAsLong())));
         try {
-          var _ = descriptors.refresh(own, attempts, OwnDescriptors.Stat::equals);
+          var _ = descriptors.refresh(own, attempts, SelfMountDescriptors.Stat::equals);
         } finally {
           answers.remove(self);
           descriptors.close(own);

@@ -13,7 +13,7 @@ import io.regionfs.fs.OpenFile;
 import io.regionfs.fs.fuse.cache.notices.KernelNotifier;
 import io.regionfs.fs.fuse.cache.notices.PageInvalidator;
 import io.regionfs.fs.fuse.cache.own.KernelInodes;
-import io.regionfs.fs.fuse.cache.own.OwnCalls;
+import io.regionfs.fs.fuse.cache.own.SelfMountCalls;
 import io.regionfs.fs.fuse.cache.own.WriteBacks;
 import io.regionfs.fs.fuse.cache.pages.KernelFile.Open;
 import io.regionfs.fs.fuse.protocol.Reply;
@@ -89,12 +89,12 @@ public final class PageCache {
       FileSystem fileSystem,
       PageInvalidator pages,
       KernelNotifier notifier,
-      OwnCalls ownCalls,
+      SelfMountCalls selfMountCalls,
       WriteBacks writeBacks,
       Consumer<InodeId> dropAttributes) {
     this.fileSystem = fileSystem;
     this.dropAttributes = dropAttributes;
-    this.kernel = new MountedKernel(pages, drops, notifier, ownCalls, writeBacks);
+    this.kernel = new MountedKernel(pages, drops, notifier, selfMountCalls, writeBacks);
     this.files = new CachedFiles(fileSystem, kernel);
     this.unleased = new UnleasedFiles(fileSystem, this::isOnlyMapped);
     this.fetchers = Fetchers.of(SystemEnvironment.ofProcess(), fileSystem);
@@ -177,7 +177,7 @@ public final class PageCache {
 
   /** One open file, as far as pages are concerned. */
   public final class Descriptor {
-    private final PageKeeper keeper;
+    private final KernelFileUpdater updater;
     private final KernelFile state;
     private final Open open;
     private final OpenFile file;
@@ -198,8 +198,8 @@ public final class PageCache {
     private volatile long droppedIn = NO_GENERATION;
 
     private Descriptor(InodeId inode, Open open) {
-      this.keeper = files.open(inode, open);
-      this.state = keeper.state;
+      this.updater = files.open(inode, open);
+      this.state = updater.state;
       this.open = open;
       this.file = open.file;
       this.keepsPages = file.keepsPages() && !state.lacksTwinsFor(open);
@@ -234,16 +234,16 @@ public final class PageCache {
           created == null
               && (flags & LibC.O_TRUNC) == 0
               && !file.isSealed()
-              && ((open.stores && left != null) || keeper.isFollowed());
+              && ((open.stores && left != null) || updater.isFollowed());
       boolean always = (!mapsDirectFiles || (mapped && enabled)) && isMappable(flags);
-      boolean leased = created == null && (!always || fileSystem.leasedNanos(keeper.inode) > 0);
+      boolean leased = created == null && (!always || fileSystem.leasedNanos(updater.inode) > 0);
       Attributes known = choose(always, flags, created);
       // Without a lease, another host may have shortened the file since the kernel asked.
       boolean exact = created != null || (cached && leased && generation == state.generation());
       if (known != null && exact) {
         state.mayBe(known.size());
         if (open.stores && created == null) {
-          keeper.raise(known.size(), since); // cheaper than to observe it at the first READ
+          updater.raise(known.size(), since); // cheaper than to observe it at the first READ
         }
       } else if (cached || (open.stores && state.least() == 0)) {
         state.mayBe(KernelFile.ANY);
@@ -252,7 +252,7 @@ public final class PageCache {
         resumePages(known, generation);
       }
       // Pages that were read while nobody could change them have no twins.
-      boolean current = !open.writes && keeper.isTrusted();
+      boolean current = !open.writes && updater.isTrusted();
       boolean sealed = known != null && known.isSealed() && !known.hasOrigin();
       if (sealed && current) {
         state.onPagesFinal();
@@ -264,13 +264,13 @@ public final class PageCache {
         open.evidence.expect(); // the mapping may find all its pages, and send no READ
       }
       if (!keepsPages && !file.isSealed()) {
-        whenDropped = fileSystem.keptPages().onDroppingAll(keeper.inode);
+        whenDropped = fileSystem.keptPages().onDroppingAll(updater.inode);
       }
       beginsSealedPages = sealed && !keepsPages;
       if (cached && current) {
         hits.increment();
         if (known != null && !file.isSealed()) {
-          fileSystem.keptPages().onEarlierKept(keeper.inode, known.size());
+          fileSystem.keptPages().onEarlierKept(updater.inode, known.size());
         }
         file.markRead();
       } else if (cached && !updated) {
@@ -278,14 +278,14 @@ public final class PageCache {
         droppedIn = leased ? generation : NO_GENERATION;
       }
       if (cached && (!leased || !exact || updated || state.isUntrusted())) {
-        dropAttributes.accept(keeper.inode);
+        dropAttributes.accept(updater.inode);
       }
     }
 
     private boolean tryUpdate(@Nullable ExtentSet left, int thread) {
       return open.stores
-          ? keeper.tryUpdateToStore(left, thread)
-          : fileSystem.keptPages().tryUpdate(keeper.inode);
+          ? updater.tryUpdateToStore(left, thread)
+          : fileSystem.keptPages().tryUpdate(updater.inode);
     }
 
     /** A READ through this descriptor is for a mapping. */
@@ -295,9 +295,9 @@ public final class PageCache {
       }
     }
 
-    /** As {@link PageKeeper#writeBack}. */
+    /** As {@link KernelFileUpdater#writeBack}. */
     public void writeBack(long from, long to, Runnable write) {
-      keeper.writeBack(from, to, write);
+      updater.writeBack(from, to, write);
     }
 
     /** As {@link KernelFile#onSynced}. */
@@ -314,7 +314,7 @@ public final class PageCache {
       keepsPages |= known.hasOrigin() && file.isSealed(); // its pages never had other bytes
       long version = PageVersions.of(known, fileSystem.lossEpoch());
       state.onVersionSeen(
-          known, version, generation, () -> files.versions.has(keeper.inode, version));
+          known, version, generation, () -> files.versions.has(updater.inode, version));
     }
 
     /**
@@ -328,14 +328,14 @@ public final class PageCache {
       cached = always;
       try {
         if (always) {
-          known = created != null ? created : fileSystem.attributes(keeper.inode);
+          known = created != null ? created : fileSystem.attributes(updater.inode);
           if (!enabled || fileSystem.changesUnderLeases(known)) {
             state.distrust();
           }
         } else if (enabled
             && created == null
             && !isDirect(flags)
-            && !(open.writes && files.wasStreamed(keeper.inode))) {
+            && !(open.writes && files.wasStreamed(updater.inode))) {
           known = leasedAttributes();
           // Most files that are opened empty for writing are about to be filled.
           cached =
@@ -363,11 +363,11 @@ public final class PageCache {
     /** Null without a lease. A writer gets one by asking, if it is the only one. */
     private @Nullable Attributes leasedAttributes() {
       Attributes found =
-          (open.writes && !fileSystem.isHeld(keeper.inode))
-                  || fileSystem.leasedNanos(keeper.inode) > 0
-              ? fileSystem.attributes(keeper.inode)
+          (open.writes && !fileSystem.isHeld(updater.inode))
+                  || fileSystem.leasedNanos(updater.inode) > 0
+              ? fileSystem.attributes(updater.inode)
               : null;
-      return fileSystem.leasedNanos(keeper.inode) > 0 ? found : null;
+      return fileSystem.leasedNanos(updater.inode) > 0 ? found : null;
     }
 
     /** Whether reads go through the page cache. */
@@ -387,7 +387,7 @@ public final class PageCache {
         state.confirm(generation);
         droppedIn = NO_GENERATION;
       }
-      return keeper.isTrusted();
+      return updater.isTrusted();
     }
 
     /** Counts a read of current pages. After many small ones, the kernel reads the whole file. */
@@ -397,7 +397,7 @@ public final class PageCache {
           && cached
           && bytes <= Prefetcher.SMALL_READ_BYTES
           && Prefetcher.isDue(state)) {
-        prefetcher.start(mounted, keeper, () -> state.readers() > 1 && keeper.isTrusted());
+        prefetcher.start(mounted, updater, () -> state.readers() > 1 && updater.isTrusted());
       }
     }
 
@@ -410,7 +410,7 @@ public final class PageCache {
         return null;
       }
       open.evidence.onReadCall();
-      keeper.correctForRead(file, thread);
+      updater.correctForRead(file, thread);
       dropLater();
       return state.told();
     }
@@ -429,16 +429,17 @@ public final class PageCache {
         becomeReader();
       }
       if (cached && state.isSealed()) {
-        state.noteVersionIn(files.versions, keeper.inode); // for opens that come before the close
+        state.noteVersionIn(files.versions, updater.inode); // for opens that come before the close
       }
       if (cached && !file.isSealed()) {
         open.evidence.onRead(read.length(), state.most());
       }
       FetchedBytes ahead = mayFetchAhead(read) ? fetchedFor(read, out) : FetchedBytes.NONE;
       Errno refusal =
-          keeper.read(
+          updater.read(
               read,
-              sink -> file.readPages(read.offset(), read.length(), out.staging(), ahead, sink),
+              sink ->
+                  file.readPages(read.offset(), read.length(), out.bounceBuffers(), ahead, sink),
               () -> file.stat().size(),
               out);
       if (refusal != null) {
@@ -454,7 +455,7 @@ public final class PageCache {
 
     private FetchedBytes fetchedFor(PageRequest read, Reply out) {
       return (region, staging, sink) ->
-          keeper
+          updater
               .fetchedFor(read, fetchers)
               .tryRead(
                   region,
@@ -467,7 +468,7 @@ public final class PageCache {
 
     private void becomeReader() {
       state.onReading(open, cached);
-      unleased.update(keeper);
+      unleased.update(updater);
     }
 
     /**
@@ -475,8 +476,8 @@ public final class PageCache {
      * they follow the changes.
      */
     public void dropLater() {
-      if (cached && !keeper.isFollowed()) {
-        unleased.willRead(keeper);
+      if (cached && !updater.isFollowed()) {
+        unleased.willRead(updater);
       }
     }
 
@@ -493,31 +494,31 @@ public final class PageCache {
     /** Called before the answer to such a write, so that mappings show its bytes. Waits too. */
     public void afterDirectWrite(long offset, long length) {
       if (state.hasPages()) {
-        keeper.kernel.drop(offset, offset + length);
+        updater.kernel.drop(offset, offset + length);
       }
     }
 
     /** Called first for a request that changes bytes. The result answers it. */
-    public PageKeeper beforeChange(int thread, boolean throughPages) {
+    public KernelFileUpdater beforeChange(int thread, boolean throughPages) {
       onUsed();
       if (!throughPages) {
         state.onInodeLocked(thread, true);
       }
-      return keeper;
+      return updater;
     }
 
     /** Counts a large cached write. After many, the file's next opens for writing are direct. */
     public void streamed(int bytes) {
       streamedBytes.add(bytes);
       if (streamedBytes.sum() >= STREAMED_BYTES) {
-        files.streamed(keeper.inode);
+        files.streamed(updater.inode);
       }
     }
 
     /** This host has changed bytes, or tried to. Does not wait. */
     public void onChanged() {
       if (state.revoke()) {
-        dropAttributes.accept(keeper.inode);
+        dropAttributes.accept(updater.inode);
       }
     }
 
@@ -536,24 +537,24 @@ public final class PageCache {
 
     /** An acquire for a file without pages: the kernel ignores the sizes that are under way. */
     public void forgetSizeUnlessLeased() {
-      if (fileSystem.leasedNanos(keeper.inode) == 0) {
-        dropAttributes.accept(keeper.inode);
+      if (fileSystem.leasedNanos(updater.inode) == 0) {
+        dropAttributes.accept(updater.inode);
       }
     }
 
-    /** As {@link PageKeeper#acquireSize}. */
+    /** As {@link KernelFileUpdater#acquireSize}. */
     public void onLocked(int thread) {
-      keeper.acquireSize(file, thread);
+      updater.acquireSize(file, thread);
     }
 
     public void close() {
       beginsSealedPages = false; // the open may have failed
       onUsed();
-      keeper.close(open);
+      updater.close(open);
       if (open.isReader()) {
-        unleased.update(keeper);
+        unleased.update(updater);
       }
-      files.release(keeper);
+      files.release(updater);
     }
   }
 
@@ -564,7 +565,7 @@ public final class PageCache {
 
   /** Called before the kernel gets attributes that it may discard. May drop pages. */
   public void beforeAttributes(Attributes attributes, int thread) {
-    PageKeeper file = files.find(attributes.inode());
+    KernelFileUpdater file = files.find(attributes.inode());
     if (file == null) {
       return;
     }
@@ -582,7 +583,7 @@ public final class PageCache {
     files.whileChanging(inode, file -> request.run());
   }
 
-  /** As {@link PageKeeper#set}. */
+  /** As {@link KernelFileUpdater#set}. */
   public void set(
       InodeId inode,
       boolean locked,
@@ -598,9 +599,9 @@ public final class PageCache {
     files.whileChanging(current.inode(), file -> file.raiseInResize(current.size(), true));
   }
 
-  /** As {@link PageKeeper#tryFollowSize}, also for a file that is passed through. */
+  /** As {@link KernelFileUpdater#tryFollowSize}, also for a file that is passed through. */
   public void followSize(InodeId inode, OpenFile open, int thread) {
-    PageKeeper known = files.find(inode);
+    KernelFileUpdater known = files.find(inode);
     var _ = (known != null ? known : files.create(inode)).tryFollowSize(open, thread);
   }
 
@@ -609,7 +610,7 @@ public final class PageCache {
    * only its own requests change them.
    */
   public boolean isCurrent(InodeId inode) {
-    PageKeeper file = files.find(inode);
+    KernelFileUpdater file = files.find(inode);
     return file != null && file.state.hasCachedReaders() && file.isTrusted();
   }
 
@@ -623,25 +624,25 @@ public final class PageCache {
 
   /** See {@link FileSystem.ForgetListener#isMapped}. */
   public boolean isMapped(InodeId inode) {
-    PageKeeper file = files.find(inode);
+    KernelFileUpdater file = files.find(inode);
     return file != null && file.state.isMapped();
   }
 
   /** As {@link KernelFile#hasFinalPages}. */
   public boolean hasFinalPages(InodeId inode) {
-    PageKeeper file = files.find(inode);
+    KernelFileUpdater file = files.find(inode);
     return file != null && file.state.hasFinalPages();
   }
 
   /** The rule of this class. The caller has checked the lease. */
   public boolean allowsValidAttributes(InodeId inode) {
-    PageKeeper file = files.find(inode);
+    KernelFileUpdater file = files.find(inode);
     return file == null || file.state.allowsValidAttributes();
   }
 
   /** See {@link FileSystem.ForgetListener#needsRefresh}. */
   public boolean needsRefresh(InodeId inode) {
-    PageKeeper file = files.find(inode);
+    KernelFileUpdater file = files.find(inode);
     KernelInodes mounted = inodes;
     if (file != null && file.state.hasFinalPages()) {
       return false;
@@ -657,7 +658,7 @@ public final class PageCache {
     return users.isEmpty() || users.stream().anyMatch(user -> mounted.mayBeMappedBy(user, number));
   }
 
-  private boolean isOnlyMapped(PageKeeper file) {
+  private boolean isOnlyMapped(KernelFileUpdater file) {
     KernelInodes mounted = inodes;
     return mounted != null
         && MappingEvidence.areAllMapped(
@@ -670,7 +671,7 @@ public final class PageCache {
    *
    * @return the file if cached descriptors still reach its pages; otherwise null
    */
-  private @Nullable PageKeeper revoke(@Nullable PageKeeper file) {
+  private @Nullable KernelFileUpdater revoke(@Nullable KernelFileUpdater file) {
     if (file == null) {
       return null;
     }
@@ -683,7 +684,7 @@ public final class PageCache {
 
   /** The lease has ended because of this node's own command. Does not wait. */
   public void revoke(InodeId inode) {
-    PageKeeper open = revoke(files.find(inode));
+    KernelFileUpdater open = revoke(files.find(inode));
     files.versions.onLeaseEnded(inode);
     if (open != null && !open.isFollowed()) {
       unleased.willRead(open);
@@ -698,7 +699,7 @@ public final class PageCache {
 
   /** The lease has ended, and another host may write the file next. Waits for a moment at most. */
   public void recall(InodeId inode) {
-    PageKeeper open = revoke(files.find(inode));
+    KernelFileUpdater open = revoke(files.find(inode));
     files.versions.onLeaseEnded(inode);
     if (open != null) {
       drops.runBriefly(() -> unleased.drop(open));
@@ -708,7 +709,8 @@ public final class PageCache {
   /** As {@link #recall}, for all files. */
   public void recallAll() {
     files.versions.forgetAll();
-    List<PageKeeper> open = files.all().stream().filter(file -> revoke(file) != null).toList();
+    List<KernelFileUpdater> open =
+        files.all().stream().filter(file -> revoke(file) != null).toList();
     files.versions.forgetAll(); // of files that were closed meanwhile
     if (!open.isEmpty()) {
       drops.runBriefly(() -> open.forEach(unleased::drop));

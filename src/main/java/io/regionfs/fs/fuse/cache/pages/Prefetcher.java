@@ -2,11 +2,11 @@ package io.regionfs.fs.fuse.cache.pages;
 
 import io.regionfs.base.model.Attributes;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.Syscalls;
 import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.fs.fuse.cache.own.KernelInodes;
-import io.regionfs.fs.fuse.cache.own.OwnDescriptors;
+import io.regionfs.fs.fuse.cache.own.SelfMountDescriptors;
 import java.util.concurrent.Semaphore;
 import java.util.function.BooleanSupplier;
 
@@ -50,7 +50,7 @@ final class Prefetcher {
   }
 
   /** Reads the file in another thread, for as long as it is wanted. */
-  void start(KernelInodes inodes, PageKeeper file, BooleanSupplier wanted) {
+  void start(KernelInodes inodes, KernelFileUpdater file, BooleanSupplier wanted) {
     if (running.tryAcquire()) {
       DaemonThreads.execute(
           () -> {
@@ -67,18 +67,18 @@ final class Prefetcher {
     }
   }
 
-  private static void read(KernelInodes inodes, PageKeeper file, BooleanSupplier wanted) {
+  private static void read(KernelInodes inodes, KernelFileUpdater file, BooleanSupplier wanted) {
     int path = inodes.openFile(file.inode);
     if (path < 0) {
       return;
     }
-    OwnDescriptors descriptors = inodes.descriptors;
+    SelfMountDescriptors descriptors = inodes.descriptors;
     int descriptor = descriptors.open(descriptors.pathOf(path), LibC.O_RDONLY);
     descriptors.close(path);
     if (descriptor < 0) {
       return;
     }
-    long oneByte = Memory.allocate(1);
+    long oneByte = RawMemory.allocate(1);
     try {
       for (long at = 0; at < file.state.most() && wanted.getAsBoolean(); at += PIECE_BYTES) {
         for (long part = at, end = at + PIECE_BYTES; part < end; part += CALL_BYTES) {
@@ -91,7 +91,7 @@ final class Prefetcher {
         }
       }
     } finally {
-      Memory.free(oneByte);
+      RawMemory.free(oneByte);
       descriptors.close(descriptor);
     }
   }

@@ -35,8 +35,8 @@ final class UnleasedFiles implements AutoCloseable {
   private static final int MOST_LOOKS = 8;
 
   private final FileSystem fileSystem;
-  private final Predicate<PageKeeper> isOnlyMapped;
-  private final Map<PageKeeper, Watch> watches = new ConcurrentHashMap<>();
+  private final Predicate<KernelFileUpdater> isOnlyMapped;
+  private final Map<KernelFileUpdater, Watch> watches = new ConcurrentHashMap<>();
   private final AtomicBoolean ticking = new AtomicBoolean();
   private final Workers threads =
       new Workers(SystemEnvironment.ofProcess(), "fuse-pages", MOST_LOOKS);
@@ -57,13 +57,13 @@ final class UnleasedFiles implements AutoCloseable {
     }
   }
 
-  UnleasedFiles(FileSystem fileSystem, Predicate<PageKeeper> isOnlyMapped) {
+  UnleasedFiles(FileSystem fileSystem, Predicate<KernelFileUpdater> isOnlyMapped) {
     this.isOnlyMapped = isOnlyMapped;
     this.fileSystem = fileSystem;
   }
 
   /** The file has got a reader, or lost one. */
-  void update(PageKeeper file) {
+  void update(KernelFileUpdater file) {
     watches.compute(
         file,
         (key, known) -> !file.state.hasReaders() ? null : known == null ? new Watch() : known);
@@ -71,7 +71,7 @@ final class UnleasedFiles implements AutoCloseable {
   }
 
   /** A read is about to leave pages that are not current. */
-  void willRead(PageKeeper file) {
+  void willRead(KernelFileUpdater file) {
     Watch watch = watches.get(file);
     if (watch != null) {
       file.state.onStrayPages();
@@ -80,7 +80,7 @@ final class UnleasedFiles implements AutoCloseable {
   }
 
   /** The lease on the file has ended. */
-  void revoked(PageKeeper file) {
+  void revoked(KernelFileUpdater file) {
     Watch watch = watches.get(file);
     if (watch != null) {
       watch.stir();
@@ -88,7 +88,7 @@ final class UnleasedFiles implements AutoCloseable {
   }
 
   /** Drops the pages of a file before another host changes it. May wait for its home. */
-  void drop(PageKeeper file) {
+  void drop(KernelFileUpdater file) {
     Watch watch = watches.get(file);
     try {
       if (watch != null) {
@@ -120,7 +120,7 @@ final class UnleasedFiles implements AutoCloseable {
     tickLater();
   }
 
-  private void lookIfNeeded(PageKeeper file, Watch watch, long now) {
+  private void lookIfNeeded(KernelFileUpdater file, Watch watch, long now) {
     long leased = fileSystem.leasedNanos(file.inode);
     if (leased > 0 && !watch.unsettled) {
       watch.due = now + leased;
@@ -133,7 +133,7 @@ final class UnleasedFiles implements AutoCloseable {
     }
   }
 
-  private void look(PageKeeper file, Watch watch) {
+  private void look(KernelFileUpdater file, Watch watch) {
     try {
       watch.due = System.nanoTime() + BACKOFF.pause(watch.looks.incrementAndGet()).toNanos();
       watch.unsettled = false;
@@ -163,7 +163,7 @@ final class UnleasedFiles implements AutoCloseable {
   }
 
   /** Pages stay if the home does not answer, because they could not be read again. */
-  private void follow(PageKeeper file, Watch watch) {
+  private void follow(KernelFileUpdater file, Watch watch) {
     long known = file.state.most();
     if (!file.tryCorrect(0) || file.state.most() != known) {
       watch.stir();

@@ -3,7 +3,7 @@ package io.regionfs.fs.fuse.cache.names;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.testing.Rounds;
 import io.regionfs.testing.Seeds;
 import io.regionfs.testing.cluster.CommonCluster;
@@ -213,15 +213,15 @@ class NamesModelIT extends CommonCluster {
       long result = LibC.INSTANCE.syscall(RENAMEAT2, AT_FDCWD, source, AT_FDCWD, target, flags, 0);
       return result == 0 ? 0 : LibC.errno();
     } finally {
-      Memory.free(source);
-      Memory.free(target);
+      RawMemory.free(source);
+      RawMemory.free(target);
     }
   }
 
   private static long address(Path path) {
     byte[] bytes = (path + "\0").getBytes(StandardCharsets.UTF_8);
-    long address = Memory.allocate(bytes.length);
-    Memory.put(address, bytes, 0, bytes.length);
+    long address = RawMemory.allocate(bytes.length);
+    RawMemory.put(address, bytes, 0, bytes.length);
     return address;
   }
 

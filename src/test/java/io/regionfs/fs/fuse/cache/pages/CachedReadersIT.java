@@ -5,7 +5,7 @@ import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.testing.Rounds;
 import io.regionfs.testing.Seeds;
 import io.regionfs.testing.cluster.CommonCluster;
@@ -284,7 +284,7 @@ class CachedReadersIT extends CommonCluster {
       if (held.mapping != 0) {
         refresh(file, held);
         byte[] loaded = new byte[Math.min(held.mapped, file.bytes.length)];
-        Memory.get(held.mapping, loaded, 0, loaded.length);
+        RawMemory.get(held.mapping, loaded, 0, loaded.length);
         same(file, "a mapping on " + held.host, loaded, Arrays.copyOf(file.bytes, loaded.length));
       }
     }

@@ -86,7 +86,7 @@ class KernelFileTest {
       })
   void aShrinkingFileKeepsItsBytesAndNoDeadlinePasses(String programs) {
     for (Release release : Release.values()) {
-      race(release, programs, SEEDS, PageKeeper.PATIENT_NANOS, host -> {});
+      race(release, programs, SEEDS, KernelFileUpdater.PATIENT_NANOS, host -> {});
     }
   }
 
@@ -109,7 +109,7 @@ class KernelFileTest {
       })
   void aRefreshLeavesNoOldByteAndDropsOnlyChangedPages(String programs) {
     for (Release release : Release.values()) {
-      race(release, programs, SEEDS, PageKeeper.PATIENT_NANOS, host -> {});
+      race(release, programs, SEEDS, KernelFileUpdater.PATIENT_NANOS, host -> {});
     }
   }
 

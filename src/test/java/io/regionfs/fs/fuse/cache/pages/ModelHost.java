@@ -14,7 +14,7 @@ import io.regionfs.base.model.Layout;
 import io.regionfs.base.model.RegionStat;
 import io.regionfs.base.model.Seal;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.Memory;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.processes.ThreadState;
 import io.regionfs.base.threads.SystemEnvironment;
 import io.regionfs.fs.FileSystem;
@@ -26,11 +26,11 @@ import io.regionfs.fs.pages.PageUpdate.Unlogged;
 import io.regionfs.fs.pages.PageUpdate.When;
 import io.regionfs.fs.pages.TwinEvictor;
 import io.regionfs.memory.ChangedBytes;
-import io.regionfs.memory.Changes;
 import io.regionfs.memory.PageDigest;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.TransferBuffer;
+import io.regionfs.memory.WrittenRanges;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.time.Instant;
@@ -56,8 +56,8 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
   final Interleaving threads;
   final ModelKernel kernel;
   final Fetchers fetchers;
-  final PageKeeper keeper =
-      new PageKeeper(INODE, fake(FileSystem.class, this::serve), this, new Turn());
+  final KernelFileUpdater keeper =
+      new KernelFileUpdater(INODE, fake(FileSystem.class, this::serve), this, new Turn());
   final KernelFile state = keeper.state;
 
   /** So many of the next attempts to reach the inode find a lock of a program in the way. */
@@ -111,14 +111,14 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
 
   private record Buffer(long address, int capacity) implements TransferBuffer {
     static Buffer of(byte[] bytes) {
-      Buffer buffer = new Buffer(Memory.allocate(PIECE_BYTES), PIECE_BYTES);
-      Memory.put(buffer.address, bytes, 0, bytes.length);
+      Buffer buffer = new Buffer(RawMemory.allocate(PIECE_BYTES), PIECE_BYTES);
+      RawMemory.put(buffer.address, bytes, 0, bytes.length);
       return buffer;
     }
 
     @Override
     public void close() {
-      Memory.free(address);
+      RawMemory.free(address);
     }
   }
 
@@ -220,12 +220,12 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
   }
 
   /** The log has each page that has differed in some version, and is now and then incomplete. */
-  private Changes changesSince(List<?> earlier) {
+  private WrittenRanges changesSince(List<?> earlier) {
     threads.preempt();
     int first = earlier.isEmpty() ? -1 : ((Long) earlier.get(0)).intValue();
     List<Long> now = List.of(versions.size() - 1L);
     if (first < 0 || threads.random.nextInt(4) == 0) {
-      return new Changes(now, null);
+      return new WrittenRanges(now, null);
     }
     ExtentSet written = new ExtentSet();
     for (int version = first + 1; version < versions.size(); version++) {
@@ -235,7 +235,7 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
         }
       }
     }
-    return new Changes(now, Changes.Range.listOf(written));
+    return new WrittenRanges(now, WrittenRanges.Range.listOf(written));
   }
 
   private static byte[] page(byte[] file, long offset) {
@@ -264,12 +264,12 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
       for (int at = changed.first();
           at < changed.last() && offset + at < file().length;
           at = changed.nextChanged(at + 1)) {
-        file()[offset + at] = Memory.getByte(((Buffer) with[1]).address + at);
+        file()[offset + at] = RawMemory.getByte(((Buffer) with[1]).address + at);
       }
     } else {
       int count = Math.max(0, Math.min((Integer) with[1], found.length - offset));
       long address = ((Buffer) with[2]).address;
-      Memory.put(address, found, Math.min(offset, found.length), count);
+      RawMemory.put(address, found, Math.min(offset, found.length), count);
       ((ReadSink) with[3]).accept(address, count);
     }
     return null;
@@ -315,13 +315,13 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
   @Override
   public void read(PageRequest read, Consumer<Optional<byte[]>> answer) {
     int first = versions.size() - 1;
-    Changes.Range range = new Changes.Range(read.offset(), read.end());
+    WrittenRanges.Range range = new WrittenRanges.Range(read.offset(), read.end());
     try (Buffer staging = Buffer.of(new byte[0])) {
       ReadSink out =
           (address, count) -> {
             assertThat(kernel.size).as("the kernel's size").isLessThanOrEqualTo(state.most());
             byte[] bytes = new byte[count];
-            Memory.get(address, bytes, 0, count);
+            RawMemory.get(address, bytes, 0, count);
             assertThat(
                     versions.subList(first, versions.size()).stream()
                         .anyMatch(file -> Arrays.equals(bytesFor(read, file), bytes)))
@@ -412,7 +412,7 @@ final class ModelHost implements Kernel, ModelKernel.Node, AutoCloseable {
   public Reach reach(Consumer<Inode> work) {
     if (lateReaches > 0) {
       lateReaches--;
-      threads.sleep(PageKeeper.PATIENT_NANOS);
+      threads.sleep(KernelFileUpdater.PATIENT_NANOS);
       return Reach.LATE;
     }
     kernel.discardAnswers();

@@ -101,7 +101,7 @@ final class ModelRace {
         // Decision 60 allows that only after the node's deadline.
         assertThat(threads.now() - start)
             .as(e.getMessage())
-            .isGreaterThan(PageKeeper.PATIENT_NANOS);
+            .isGreaterThan(KernelFileUpdater.PATIENT_NANOS);
       }
       assertThat(threads.now() - start).as("time of %s", call).isLessThan(longestNanos);
     }
@@ -170,7 +170,7 @@ final class ModelRace {
 
   private void checkThatOnlyAChangedPageIsDropped() {
     long size = kernel.stat(false);
-    threads.sleep(PageKeeper.PATIENT_NANOS); // for drops that were sent aside
+    threads.sleep(KernelFileUpdater.PATIENT_NANOS); // for drops that were sent aside
     host.dropAll();
     refresh();
     LongStream.iterate(0, at -> at < size, at -> at + RECORD).forEach(kernel::touch);
