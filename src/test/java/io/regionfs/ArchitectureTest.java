@@ -125,9 +125,9 @@ class ArchitectureTest {
           Map.entry("base.restart", Set.of("base.posix", "base.model")),
           Map.entry("memory.store", with(BELOW_STORE, "base.restart")),
           Map.entry("memory.replication", with(BELOW_STORE, "memory.store", "memory.placement")),
-          Map.entry("caching", with(BELOW_STORE, "memory.store", "memory.replication")),
           Map.entry(
-              "memory.server", with(BELOW_STORE, "memory.store", "memory.replication", "caching")),
+              "caching", with(BELOW_STORE, "memory.store", "memory.replication", "memory.server")),
+          Map.entry("memory.server", with(BELOW_STORE, "memory.store", "memory.replication")),
           Map.entry(
               "fs",
               Set.of(

@@ -7,6 +7,7 @@ import io.regionfs.base.model.NodeId;
 import io.regionfs.caching.copies.CachedCopies;
 import io.regionfs.caching.copies.CachedCopy;
 import io.regionfs.memory.OriginReader.Range;
+import io.regionfs.memory.server.CacheHandler;
 import io.regionfs.memory.store.LentRegion;
 import io.regionfs.memory.store.SmallFileReplies;
 import io.regionfs.net.rpc.RpcResponder;
@@ -24,7 +25,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /** Answers what other hosts and commands ask about cached copies. */
-public final class CacheCalls {
+final class CacheCalls implements CacheHandler {
 
   private final FetchContext context;
   private final CachedCopies cached;
@@ -54,20 +55,7 @@ public final class CacheCalls {
     this.prefetches = prefetches;
   }
 
-  /** Whether a read-only host may make the call. */
-  public static boolean isReading(CacheCall call) {
-    return call.hasWant()
-        || call.hasRestore()
-        || (call.hasJoin() && call.getJoin().getNumber() == 0)
-        || (call.hasLoad() && call.getLoad().getReplica().getNumber() == 0);
-  }
-
-  /** Whether {@link #answer} returns at once, so that the transport's thread can call it. */
-  public static boolean isQuick(CacheCall call) {
-    return call.hasWant() || call.hasJoin() || call.hasLoad() || call.hasStore();
-  }
-
-  /** Never waits for another host. Fails with an {@link FsException}, here or in the result. */
+  @Override
   public CompletableFuture<CacheReply> answer(CacheCall call) {
     audit.onUse();
     CacheReply.Builder reply = CacheReply.newBuilder();
@@ -110,7 +98,7 @@ public final class CacheCalls {
     return CompletableFuture.completedFuture(reply.build());
   }
 
-  /** Completes when {@link #readFiles} can answer the call; null: it can now. Does not wait. */
+  @Override
   public @Nullable CompletableFuture<?> loadFor(ReadFiles ask) {
     boolean lacks =
         ask.getCached()
@@ -119,14 +107,16 @@ public final class CacheCalls {
     return lacks ? keeper.loadSmall(ask) : null;
   }
 
+  @Override
   public @Nullable LentRegion findWhole(InodeId file) {
     return cached.findWhole(file);
   }
 
-  /** Answers from the whole copies. */
+  @Override
   public FileBytesList.Builder readFiles(ReadFiles ask, RpcResponder responder) {
     long before = epoch.get(); // the copies are found afterwards
-    FileBytesList.Builder reply = SmallFileReplies.answer(ask, responder, inode -> cached.useWhole(inode, ask.getHasHome()));
+    FileBytesList.Builder reply =
+        SmallFileReplies.answer(ask, responder, inode -> cached.useWhole(inode, ask.getHasHome()));
     if (ask.getWithoutBytes()
         && ask.getInodesCount() == 1
         && reply.getFilesCount() == 0
@@ -136,7 +126,7 @@ public final class CacheCalls {
     return reply.setCacheEpoch(before);
   }
 
-  /** As {@code CacheCall.join}. Does not wait. */
+  @Override
   public List<CachedAt> join(CachedAt copy) {
     audit.onUse();
     if (copy.getNumber() != 0) {

@@ -8,6 +8,7 @@ import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.SealedCache;
+import io.regionfs.memory.server.CacheHandler;
 import io.regionfs.proto.OriginRead;
 
 /**
@@ -42,7 +43,7 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
     host.memory().whenRemoved(peers.tracker()::onRegionRemoved);
   }
 
-  public CacheCalls calls() {
+  public CacheHandler calls() {
     return calls;
   }
 

@@ -11,7 +11,6 @@ import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.NotPrimaryException;
 import io.regionfs.base.posix.KernelPage;
 import io.regionfs.base.posix.RawMemory;
-import io.regionfs.caching.CacheCalls;
 import io.regionfs.memory.AppendOutcomeQuery;
 import io.regionfs.memory.ChangedBytes;
 import io.regionfs.memory.ExtendingWrite;
@@ -84,7 +83,7 @@ final class DataCalls {
   private final @Nullable WriteLeases leases;
 
   /** Null: this host keeps no cached copies. */
-  private volatile @Nullable CacheCalls cache;
+  private volatile @Nullable CacheHandler cache;
 
   /**
    * @param others the regions of other homes; the caller closes them
@@ -127,7 +126,7 @@ final class DataCalls {
       return false;
     }
     InodeId inode = new InodeId(ask.getInodes(0));
-    CacheCalls known = cache;
+    CacheHandler known = cache;
     LentRegion region =
         ask.getCached() && known != null ? known.findWhole(inode) : memory.findOrNull(inode);
     return region != null
@@ -135,7 +134,7 @@ final class DataCalls {
         && (ask.getWithoutBytes() || region.slot().size() <= Attributes.SMALL_BYTES);
   }
 
-  void readCachedBy(CacheCalls now) {
+  void readCachedBy(CacheHandler now) {
     cache = now;
   }
 
@@ -143,7 +142,7 @@ final class DataCalls {
     if (!ask.getCached()) {
       return HomeReplies.files(SmallFileReplies.answer(ask, responder, memory::findOrNull));
     }
-    CacheCalls known = cache;
+    CacheHandler known = cache;
     return HomeReplies.files(
         known == null ? FileBytesList.newBuilder() : known.readFiles(ask, responder));
   }

@@ -5,7 +5,6 @@ import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.threads.Environment;
-import io.regionfs.caching.CacheCalls;
 import io.regionfs.memory.CallerAccess;
 import io.regionfs.memory.Regions;
 import io.regionfs.memory.remote.WriteLeases;
@@ -68,7 +67,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   private final Map<HomeCall.CallCase, LongAdder> counts = new EnumMap<>(HomeCall.CallCase.class);
 
   /** Null: this host keeps no cached copies. */
-  private volatile @Nullable CacheCalls cache;
+  private volatile @Nullable CacheHandler cache;
 
   private volatile MappedFiles mapped = MappedFiles.NONE;
 
@@ -127,7 +126,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   }
 
   /** To be called before the first call arrives. */
-  public void answerCacheBy(CacheCalls now) {
+  public void answerCacheBy(CacheHandler now) {
     cache = now;
     calls.readCachedBy(now);
   }
@@ -175,7 +174,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
     if (count != null) {
       count.increment();
     }
-    if (call.hasCache() && CacheCalls.isQuick(call.getCache())) {
+    if (call.hasCache() && CacheHandler.isQuick(call.getCache())) {
       answerCache(request, responder);
       return;
     }
@@ -191,7 +190,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
       answerBorrower(call, responder);
       return;
     }
-    CacheCalls known = cache;
+    CacheHandler known = cache;
     CompletableFuture<?> loaded =
         known != null && call.hasReadFiles() ? known.loadFor(call.getReadFiles()) : null;
     if (loaded != null) {
@@ -314,7 +313,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
 
   private CompletableFuture<CacheReply> askCache(HomeCall call, Access access) {
     checkAccess(call, access);
-    CacheCalls known = cache;
+    CacheHandler known = cache;
     if (known == null) {
       throw new FsException(Errno.EOPNOTSUPP, "this host keeps no cached copies");
     }
@@ -373,7 +372,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
 
   /** The hosts that are to send a small sealed file instead of this one. */
   private List<CachedAt> joinToRead(HomeCall call) {
-    CacheCalls known = cache;
+    CacheHandler known = cache;
     return known != null && call.getReadFiles().hasJoin()
         ? known.join(call.getReadFiles().getJoin())
         : List.of();
@@ -401,7 +400,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
       case ATTACH, STAT, SEEK, DIGESTS, DESCRIBE, FIND_MISSING, EQUAL_BACKUPS, RETURN_LOAN -> true;
       case READ_WORDS -> true;
       case READ_FILES -> call.getReadFiles().getJoin().getNumber() == 0;
-      case CACHE -> CacheCalls.isReading(call.getCache());
+      case CACHE -> CacheHandler.isReading(call.getCache());
       case USE_WORD -> !call.getUseWord().hasChange();
       case EXPOSE -> !call.getExpose().getWrite();
       default -> false;
