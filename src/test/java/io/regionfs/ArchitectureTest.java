@@ -53,7 +53,6 @@ class ArchitectureTest {
           "net.rpc",
           "net.verbs",
           "net.auth",
-          "copy.archive",
           "net.s3",
           "base.restart",
           "base.posix",
@@ -102,7 +101,6 @@ class ArchitectureTest {
           Map.entry(
               "caching.origin",
               Set.of(
-                  "copy.archive",
                   "net.s3",
                   "net.auth",
                   "memory",
@@ -195,12 +193,13 @@ class ArchitectureTest {
           Map.entry(
               "daemon.doctor",
               Set.of("daemon.admin", "client", "daemon", "base.model", "base.posix", "net.verbs")),
-          Map.entry("jobs", with(BELOW_PROCESSES, "daemon", "daemon.doctor")),
+          Map.entry("jobs", with(BELOW_PROCESSES, "daemon", "copy.archive", "daemon.doctor")),
           Map.entry(
               "cli",
               with(
                   BELOW_PROCESSES,
                   "daemon",
+                  "copy.archive",
                   "kubernetes.csi",
                   "kubernetes",
                   "copy.persist",

@@ -1,6 +1,6 @@
 package io.regionfs.cli.cache;
 
-import io.regionfs.copy.archive.Exclusions;
+import io.regionfs.base.posix.Exclusions;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine;

@@ -1,8 +1,8 @@
 package io.regionfs.cli.cache;
 
 import io.regionfs.base.model.UserInput;
+import io.regionfs.base.posix.Exclusions;
 import io.regionfs.cli.options.BucketOptions;
-import io.regionfs.copy.archive.Exclusions;
 import io.regionfs.jobs.Staging;
 import io.regionfs.net.s3.BucketAddress;
 import java.io.IOException;

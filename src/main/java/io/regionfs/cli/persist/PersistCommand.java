@@ -1,9 +1,9 @@
 package io.regionfs.cli.persist;
 
 import io.regionfs.base.model.UserInput;
+import io.regionfs.base.posix.Exclusions;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.cli.options.BucketWriteOptions;
-import io.regionfs.copy.archive.Exclusions;
 import io.regionfs.copy.persist.Claim;
 import io.regionfs.copy.persist.PersistTarget;
 import io.regionfs.copy.persist.Persister;

@@ -1,11 +1,11 @@
 package io.regionfs.cli.up;
 
 import io.regionfs.base.model.UserInput;
+import io.regionfs.base.posix.Exclusions;
 import io.regionfs.cli.options.BucketOptions;
 import io.regionfs.cli.options.BucketWriteOptions;
 import io.regionfs.cli.persist.PersistTargets;
 import io.regionfs.cli.persist.Schedule;
-import io.regionfs.copy.archive.Exclusions;
 import io.regionfs.copy.persist.PersistTarget;
 import io.regionfs.copy.persist.Persister;
 import io.regionfs.copy.persist.Restore;

@@ -2,6 +2,7 @@ package io.regionfs.copy.archive;
 
 import io.regionfs.base.model.FileHealth;
 import io.regionfs.base.posix.AtSyscalls;
+import io.regionfs.base.posix.Exclusions;
 import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import java.io.IOException;

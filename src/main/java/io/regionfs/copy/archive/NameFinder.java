@@ -1,6 +1,7 @@
 package io.regionfs.copy.archive;
 
 import io.regionfs.base.posix.AtSyscalls;
+import io.regionfs.base.posix.Exclusions;
 import io.regionfs.base.posix.FileStat;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.SystemCallException;

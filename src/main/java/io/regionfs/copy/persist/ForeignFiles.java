@@ -1,7 +1,7 @@
 package io.regionfs.copy.persist;
 
+import io.regionfs.base.posix.Exclusions;
 import io.regionfs.base.posix.RawNames;
-import io.regionfs.copy.archive.Exclusions;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;

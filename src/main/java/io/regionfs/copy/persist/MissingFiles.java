@@ -3,8 +3,8 @@ package io.regionfs.copy.persist;
 import static java.util.stream.Collectors.toSet;
 
 import io.regionfs.base.model.DatabaseJournals;
+import io.regionfs.base.posix.Exclusions;
 import io.regionfs.copy.archive.ArchivePaths;
-import io.regionfs.copy.archive.Exclusions;
 import io.regionfs.copy.archive.FileChangedException;
 import io.regionfs.copy.archive.LostStores;
 import io.regionfs.copy.archive.LostStores.Loss;

@@ -1,9 +1,9 @@
 package io.regionfs.copy.persist;
 
 import io.regionfs.base.posix.AtSyscalls;
+import io.regionfs.base.posix.Exclusions;
 import io.regionfs.base.posix.RawNames;
 import io.regionfs.copy.archive.EvictionAttributes;
-import io.regionfs.copy.archive.Exclusions;
 import io.regionfs.copy.archive.FileChangedException;
 import io.regionfs.copy.archive.LostStores;
 import io.regionfs.copy.archive.MountAttributes;

@@ -1,6 +1,6 @@
 package io.regionfs.copy.persist;
 
-import io.regionfs.copy.archive.Exclusions;
+import io.regionfs.base.posix.Exclusions;
 import java.time.Duration;
 import java.time.Instant;
 

@@ -1,13 +1,13 @@
 package io.regionfs.jobs.agent;
 
 import io.regionfs.base.posix.AtSyscalls;
+import io.regionfs.base.posix.Exclusions;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.ShellQuoting;
 import io.regionfs.base.posix.mounts.MountTable;
 import io.regionfs.base.posix.mounts.MountUsers;
 import io.regionfs.base.threads.DaemonThreads;
-import io.regionfs.copy.archive.Exclusions;
 import io.regionfs.copy.archive.LostStores;
 import io.regionfs.daemon.admin.CommandException;
 import java.io.IOException;

@@ -2,12 +2,12 @@ package io.regionfs.jobs.agent;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.AtSyscalls;
+import io.regionfs.base.posix.Exclusions;
 import io.regionfs.base.posix.FileStat;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
-import io.regionfs.copy.archive.Exclusions;
 import io.regionfs.copy.archive.LostStores;
 import io.regionfs.copy.archive.MountAttributes;
 import io.regionfs.copy.archive.NameFinder;

@@ -1,8 +1,8 @@
 package io.regionfs.copy.persist;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import io.regionfs.base.posix.Exclusions;
 import io.regionfs.copy.archive.ArchivePaths;
-import io.regionfs.copy.archive.Exclusions;
 import io.regionfs.copy.archive.snapshot.Workers;
 import java.io.IOException;
 import java.time.Duration;

@@ -2,8 +2,8 @@ package io.regionfs.copy.persist;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.base.posix.Exclusions;
 import io.regionfs.copy.archive.Checksum;
-import io.regionfs.copy.archive.Exclusions;
 import io.regionfs.copy.archive.Progress;
 import io.regionfs.testing.Seeds;
 import java.io.IOException;

@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import io.regionfs.base.posix.Exclusions;
 import io.regionfs.base.threads.ParallelRanges;
 import io.regionfs.copy.archive.Checksum;
-import io.regionfs.copy.archive.Exclusions;
 import io.regionfs.copy.archive.Progress;
 import io.regionfs.copy.archive.snapshot.Workers;
 import java.io.IOException;

@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.base.posix.Exclusions;
 import io.regionfs.base.threads.DaemonThreads;
-import io.regionfs.copy.archive.Exclusions;
 import io.regionfs.copy.archive.Progress;
 import io.regionfs.testing.Polling;
 import java.io.IOException;

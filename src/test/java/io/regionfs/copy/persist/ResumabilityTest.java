@@ -3,7 +3,7 @@ package io.regionfs.copy.persist;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.regionfs.copy.archive.Exclusions;
+import io.regionfs.base.posix.Exclusions;
 import io.regionfs.copy.archive.Progress;
 import java.io.IOException;
 import java.nio.file.Files;

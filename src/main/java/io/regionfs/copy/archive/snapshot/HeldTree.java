@@ -2,11 +2,11 @@ package io.regionfs.copy.archive.snapshot;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.AtSyscalls;
+import io.regionfs.base.posix.Exclusions;
 import io.regionfs.base.posix.FileStat;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.archive.DeepPath;
-import io.regionfs.copy.archive.Exclusions;
 import io.regionfs.copy.archive.FileChangedException;
 import io.regionfs.copy.archive.MountAttributes;
 import io.regionfs.copy.archive.NameFinder;

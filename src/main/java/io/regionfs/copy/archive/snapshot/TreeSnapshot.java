@@ -2,13 +2,13 @@ package io.regionfs.copy.archive.snapshot;
 
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.Exclusions;
 import io.regionfs.base.posix.FileStat;
 import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.archive.ArchivedFile;
 import io.regionfs.copy.archive.EffectiveAccessTree;
-import io.regionfs.copy.archive.Exclusions;
 import io.regionfs.copy.archive.FileChangedException;
 import io.regionfs.copy.archive.FileIdentity;
 import io.regionfs.copy.archive.Progress;

@@ -4,9 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.posix.AtSyscalls;
+import io.regionfs.base.posix.Exclusions;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.threads.DaemonThreads;
-import io.regionfs.copy.archive.Exclusions;
 import io.regionfs.copy.archive.FileChangedException;
 import io.regionfs.testing.Rounds;
 import io.regionfs.testing.Seeds;

@@ -1,6 +1,5 @@
-package io.regionfs.copy.archive;
+package io.regionfs.base.posix;
 
-import io.regionfs.base.posix.RawNames;
 import java.nio.file.FileSystems;
 import java.nio.file.Path;
 import java.nio.file.PathMatcher;
@@ -50,7 +49,7 @@ public final class Exclusions {
     return matchers.isEmpty() && names.isEmpty();
   }
 
-  boolean covers(String name) {
+  public boolean covers(String name) {
     return names.contains(name) || matches(name);
   }
 
