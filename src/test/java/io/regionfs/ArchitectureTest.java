@@ -68,10 +68,27 @@ class ArchitectureTest {
   /** The root package: the public classes. */
   private static final String LIBRARY = "io.regionfs";
 
-  /** Each package with its leaves, and the packages it may import. */
+  /** The top-level packages. Each imports only from later rows. */
+  private static final List<Set<String>> TOP_LEVEL =
+      List.of(
+          Set.of("cli", LIBRARY),
+          Set.of("jobs", "kubernetes"),
+          Set.of("daemon", "copy"),
+          Set.of("client"),
+          Set.of("caching"),
+          Set.of("fs"),
+          Set.of("memory"),
+          Set.of("metadata"),
+          Set.of("net"),
+          Set.of("base", "proto"));
+
+  /** Each layer, and the layers it may import. A package belongs to the nearest layer above it. */
   private static final Map<String, Set<String>> MAY_IMPORT =
       Map.ofEntries(
           Map.entry("base.model", Set.of()),
+          Map.entry("base", Set.of()),
+          Map.entry("net", Set.of()),
+          Map.entry("copy", Set.of()),
           Map.entry(THREADS, Set.of()),
           Map.entry("proto", Set.of()),
           Map.entry("net.s3", Set.of("base.posix")),
@@ -297,6 +314,29 @@ class ArchitectureTest {
       new ClassFileImporter()
           .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
           .importPackages("io.regionfs");
+
+  /** So the core, from {@code fs} down, knows nothing of caching, copying, jobs or Kubernetes. */
+  @Test
+  void topLevelPackagesImportOnlyDownwards() throws IOException {
+    assertThat(CLASSES.stream().map(one -> topLevelOf(one.getPackageName())).distinct())
+        .containsExactlyInAnyOrderElementsOf(TOP_LEVEL.stream().flatMap(Set::stream).toList());
+    assertThat(PackageUse.all(CLASSES))
+        .filteredOn(use -> !topLevelOf(use.from()).equals(topLevelOf(use.to())))
+        .isNotEmpty()
+        .filteredOn(use -> rowOf(use.from()) >= rowOf(use.to()))
+        .isEmpty();
+  }
+
+  private static String topLevelOf(String packageName) {
+    return packageName.equals(LIBRARY)
+        ? LIBRARY
+        : packageName.substring(BASE.length()).replaceFirst("\\..*", "");
+  }
+
+  private static int rowOf(String packageName) {
+    String top = topLevelOf(packageName);
+    return (int) TOP_LEVEL.stream().takeWhile(row -> !row.contains(top)).count();
+  }
 
   @Test
   void packagesImportOnlyWhatTheMapAllows() throws IOException {

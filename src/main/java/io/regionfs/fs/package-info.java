@@ -1,9 +1,9 @@
 /**
- * POSIX semantics over metadata and data: names, open files and directories, locks and mappings.
+ * POSIX semantics over metadata and memory: names, open files and directories, locks and mappings.
  * {@code inodes} has what the opens of one file share, {@code xattrs} the extended attributes, and
- * {@code pages} the kernel's pages.
+ * {@code pages} the kernel's pages. {@code fuse} serves the filesystem to the kernel.
  *
- * <p>Invariant: the only failure that leaves this package is {@link
+ * <p>Invariant: the only failure that leaves a {@link io.regionfs.fs.FileSystem} is {@link
  * io.regionfs.base.model.FsException}.
  */
 @NullMarked

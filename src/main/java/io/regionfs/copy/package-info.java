@@ -1,0 +1,9 @@
+/**
+ * Copies directory trees to and from tar files ({@code archive}) and generations ({@code persist}).
+ *
+ * <p>Invariant: this code reaches a mount only by system calls, as any program does.
+ */
+@NullMarked
+package io.regionfs.copy;
+
+import org.jspecify.annotations.NullMarked;
