@@ -38,7 +38,7 @@ final class Rehearsal {
   private static final int FILE_MODE = 0600;
 
   /** What a node without a mount does not use. */
-  private static final Pattern MOUNT_CLASSES =
+  static final Pattern MOUNT_CLASSES =
       Pattern.compile(
           "io/regionfs/(fs/fuse|base/restart|daemon(?!/(admin|monitor|doctor)/)|metadata/delegation"
               + "|net/(rpc|verbs/soft|auth))/.*\\.class");
