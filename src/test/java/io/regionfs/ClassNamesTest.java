@@ -65,8 +65,10 @@ class ClassNamesTest {
     assertThat(filesBelow(resources))
         .isNotEmpty()
         .allSatisfy(resource -> {
-          Path directory = SOURCES.getFirst().resolve(resources.relativize(resource)).getParent();
-          Path users = Files.isDirectory(directory) ? directory : directory.getParent();
+          Path directory =
+              SOURCES.getFirst().resolve(resources.relativize(resource)).resolve("..").normalize();
+          Path users =
+              Files.isDirectory(directory) ? directory : directory.resolve("..").normalize();
           assertThat(filesBelow(users))
               .as("the package of %s", resource)
               .filteredOn(source -> users.equals(source.getParent()))

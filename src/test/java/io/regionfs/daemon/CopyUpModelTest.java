@@ -43,13 +43,17 @@ class CopyUpModelTest {
   void eachWriteThatHasReturnedIsInTheOneCopy(long seed, @TempDir Path here) throws Exception {
     Random random = new Random(new Random(seed).nextLong());
     Path origin = Files.createDirectory(here.toRealPath().resolve("origin"));
-    byte[] bytes = TestCache.write(origin.resolve("data"), SIZES[random.nextInt(SIZES.length)], seed);
+    byte[] bytes =
+        TestCache.write(origin.resolve("data"), SIZES[random.nextInt(SIZES.length)], seed);
     try (SimulatedCluster cluster = new SimulatedCluster(seed)) {
       cluster.checkInvariants();
       cluster.addAll(HOSTS, 8 * MIB, "replicas=" + (1 + random.nextInt(2)));
       NodeHost first = cluster.nodes.getFirst();
       TestCache cache = new TestCache(cluster, first, origin);
-      var _ = first.caches().addOptions(new CacheMessages.Options(cache.top.value(), List.of(), true, null));
+      var _ =
+          first
+              .caches()
+              .addOptions(new CacheMessages.Options(cache.top.value(), List.of(), true, null));
       cache.refresh(first);
       cluster.runWithStory(() -> race(cluster, cache, bytes, random));
 
@@ -62,13 +66,16 @@ class CopyUpModelTest {
   private static void race(SimulatedCluster cluster, TestCache cache, byte[] bytes, Random random) {
     List<NodeHost> hosts = cluster.nodes;
     List<OpenFile> files =
-        hosts.stream().map(host -> host.files().open(cache.inode(host, "data"), O_RDWR, CALLER)).toList();
+        hosts.stream()
+            .map(host -> host.files().open(cache.inode(host, "data"), O_RDWR, CALLER))
+            .toList();
     int step = bytes.length / HOSTS;
     List<CompletableFuture<Boolean>> writes =
         IntStream.range(0, HOSTS)
             .mapToObj(at ->
                 cluster.runInBackground(() ->
-                    TestCache.write(hosts.get(at), files.get(at), at * step, (byte) ~bytes[at * step])))
+                    TestCache.write(
+                        hosts.get(at), files.get(at), (long) at * step, (byte) ~bytes[at * step])))
             .toList();
     cluster.pass(Duration.ofNanos(random.nextLong(1L << random.nextInt(20, 29))));
     int victim = 1 + random.nextInt(HOSTS - 1);

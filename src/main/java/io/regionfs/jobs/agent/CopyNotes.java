@@ -6,6 +6,7 @@ import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.copy.archive.Attributes;
 import io.regionfs.daemon.admin.CommandException;
 import java.util.List;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -97,7 +98,8 @@ final class CopyNotes {
     if (hasFailed()) {
       throw new CommandException(failure.get() + notCopied());
     }
-    return new AgentCall.Copied(warning.get(), List.copyOf(remarks), List.copyOf(vanished));
+    return new AgentCall.Copied(
+        Objects.requireNonNull(warning.get()), List.copyOf(remarks), List.copyOf(vanished));
   }
 
   private String notCopied() {

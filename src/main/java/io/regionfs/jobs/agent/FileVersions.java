@@ -49,7 +49,8 @@ final class FileVersions implements AutoCloseable {
 
   boolean exists(String name) {
     try {
-      return DeepPath.call(top, name, AtSyscalls::statIfThere) != null;
+      return DeepPath.call(
+          top, name, (parent, path) -> AtSyscalls.statIfThere(parent, path) != null);
     } catch (SystemCallException e) {
       return false; // it counts as changed
     }

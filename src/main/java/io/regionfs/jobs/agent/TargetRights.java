@@ -15,6 +15,7 @@ import io.regionfs.copy.archive.EffectiveAccess;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -199,7 +200,9 @@ final class TargetRights {
     return reach;
   }
 
-  private static byte @Nullable [] acl(int directory, String path) throws SystemCallException {
-    return AtSyscalls.xattr(directory, path, PosixAcl.ACCESS);
+  /** Empty if the file has none. */
+  private static byte[] acl(int directory, String path) throws SystemCallException {
+    return Objects.requireNonNullElse(
+        AtSyscalls.xattr(directory, path, PosixAcl.ACCESS), new byte[0]);
   }
 }

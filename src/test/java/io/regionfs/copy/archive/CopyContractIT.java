@@ -230,7 +230,7 @@ class CopyContractIT {
     try {
       Polling.await(() -> writtenBy(process) > 1 << 20);
       while (writtenBy(process) < bytes) {
-        Thread.yield(); // a pause would miss the moment
+        Thread.onSpinWait(); // a pause would miss the moment
       }
     } finally {
       process.destroyForcibly();

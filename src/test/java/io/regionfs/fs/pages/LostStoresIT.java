@@ -153,6 +153,7 @@ class LostStoresIT extends SharedCluster {
   }
 
   @Test
+  @SuppressWarnings("try") // the fixture may be interrupted
   void theLibraryCannotReadAMarkedFile() throws Exception {
     String script =
         """
@@ -164,7 +165,7 @@ class LostStoresIT extends SharedCluster {
       Path mount = mounts.newMountPoint("host");
       mounts.mount(mount, "-o", "nopassthrough").succeeded();
       Path file = Files.createDirectory(mount.resolve("limited")).resolve("f");
-      mounts.regionfs("quota", "set", file.getParent(), "--bytes", "1M").succeeded();
+      mounts.regionfs("quota", "set", mount.resolve("limited"), "--bytes", "1M").succeeded();
       mounts.shell.run("truncate", "-s", "2M", file).succeeded();
       Object address = JsonFields.map(mounts.status(mount), "node").get("rpcAddress");
       URI service = URI.create("regionfs://" + address);
