@@ -185,8 +185,7 @@ final class Peers {
       return false;
     }
     return file.hasOrigin()
-        ? waits.withPlaceIfFree(
-            host, may -> regions.readSmallCached(file, host, bytes, may))
+        ? waits.withPlaceIfFree(host, may -> regions.readSmallCached(file, host, bytes, may))
         : regions.readSmallCached(file, host, bytes, false);
   }
 

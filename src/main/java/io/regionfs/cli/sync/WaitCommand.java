@@ -2,7 +2,6 @@ package io.regionfs.cli.sync;
 
 import io.regionfs.cli.options.WrongUsage;
 import io.regionfs.cli.output.ExitCodes;
-import io.regionfs.daemon.admin.CommandException;
 import java.nio.file.Path;
 import java.util.OptionalLong;
 import java.util.concurrent.Callable;

@@ -409,7 +409,8 @@ final class OpenRegion {
     Attributes known = sealed;
     if (known != null && mayBeCopied()) {
       var file = new UnchangedRegion.File(present, () -> metadata.leasedNanos(id));
-      var ofOrigin = new UnchangedRegion(environment, regions, known, regions.openSealed(known), file);
+      var ofOrigin =
+          new UnchangedRegion(environment, regions, known, regions.openSealed(known), file);
       unchanged = ofOrigin;
       attached(ofOrigin);
       return;

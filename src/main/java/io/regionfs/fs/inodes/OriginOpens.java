@@ -1,6 +1,5 @@
 package io.regionfs.fs.inodes;
 
-import io.regionfs.base.model.Attributes;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;

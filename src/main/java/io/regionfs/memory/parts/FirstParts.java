@@ -215,7 +215,9 @@ final class FirstParts implements AutoCloseable {
     hosts.forEach(host -> onHost(() -> step.accept(replicas.get(host))));
   }
 
-  /** The caller has to tell the failure of a host, which another attempt cures, from the origin's. */
+  /**
+   * The caller has to tell the failure of a host, which another attempt cures, from the origin's.
+   */
   private static void onHost(Runnable step) {
     try {
       step.run();

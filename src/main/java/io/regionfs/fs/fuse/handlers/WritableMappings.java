@@ -1,6 +1,5 @@
 package io.regionfs.fs.fuse.handlers;
 
-import io.regionfs.base.model.InodeId;
 import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.base.posix.processes.SharedMappings;
 import io.regionfs.base.threads.SystemEnvironment;
