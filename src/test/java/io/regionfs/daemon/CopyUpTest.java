@@ -276,6 +276,27 @@ class CopyUpTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void storesIntoAReplacedVersionMarkTheFileUntilASyncReportsThem(boolean isReplacedFirst) {
+    var _ = importData(40 * MIB);
+
+    try (OpenFile mapped = openToWrite(first);
+        TransferBuffer page = first.files().newBuffer(1)) {
+      Errno cause = isReplacedFirst ? Errno.ESTALE : Errno.ENOSPC;
+      if (isReplacedFirst) {
+        var _ = importData(500);
+      }
+      assertFails(cause, () -> mapped.writePages(0, page, 0, 1));
+      byte[] later = importData(1000);
+
+      assertFails(Errno.EIO, () -> cache.read(second, "data"));
+      assertFails(cause, () -> mapped.fsync(false));
+      assertThat(cache.read(second, "data")).isEqualTo(later);
+    }
+    assertThat(first.metadata().mayHaveLostStores()).isFalse();
+  }
+
   @Test
   void aCopyCountsTowardsItsQuota() {
     byte[] bytes = importData(3 * MIB);

@@ -208,6 +208,9 @@ public final class CacheCommands {
     inodes.touch(parent);
     parent.changed(now);
     parent.links += made instanceof Directory ? 1 : 0;
+    if (present != null && made != null) {
+      new CachedFileMarks(inodes).passOn(present, made);
+    }
     if (present != null) {
       var _ = inodes.unlinked(present, parent, now);
       if (!present.isDead() && now.revision() >= CommandRevision.COPIES_UP_IN_PLACE) {
@@ -274,8 +277,7 @@ public final class CacheCommands {
         && wanted.getType() == FileType.FILE_TYPE_FILE
         && replaced != null
         && replaced.type() == FileType.FILE_TYPE_FILE) {
-      long first = CachedInodes.placeOf(replaced).getFirstVersion();
-      place.setFirstVersion(first != 0 ? first : replaced.id);
+      place.setFirstVersion(CachedInodes.firstVersionOf(replaced));
       if (!hasLaterTime(wanted, replaced)) {
         place.clearShowsOriginTime(); // nothing else would tell programs of the change
       }

@@ -94,6 +94,7 @@ public final class InodeCommands {
     }
     put(inode, inodes.shared(set.getName()), set.getValue(), set.getFlags(), limit(set));
     layouts.followXattrs(inode);
+    new CachedFileMarks(inodes).onChanged(inode, set.getName());
     inode.changed(now);
     inodes.mayHaveGivenPrivileges(inode);
     return FixedReplies.DONE;
@@ -154,6 +155,7 @@ public final class InodeCommands {
     } else {
       inodes.setXattrs(inode, xattrs(inode).without(remove.getName()));
       layouts.followXattrs(inode);
+      new CachedFileMarks(inodes).onChanged(inode, remove.getName());
     }
     inode.changed(now);
     return FixedReplies.DONE;

@@ -26,6 +26,12 @@ public final class CachedInodes {
     return number == null ? 0 : Long.parseLong(number.toStringUtf8());
   }
 
+  /** The number that all versions of a cache's file share, also after a program has changed it. */
+  public static long firstVersionOf(Inode file) {
+    long first = isCached(file) ? placeOf(file).getFirstVersion() : shownNumberOf(file);
+    return first != 0 ? first : file.id;
+  }
+
   /** Whether the inode belongs to a cache. */
   public static boolean isCached(@Nullable Inode inode) {
     return inode != null && inode.xattrs != null && inode.xattrs.get(ORIGIN) != null;
