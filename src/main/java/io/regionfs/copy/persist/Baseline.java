@@ -39,10 +39,6 @@ final class Baseline {
     return isNew(directory) && ArchivePaths.isNumbered(directory);
   }
 
-  boolean isInANewNumberedDirectory(Seen file) {
-    return ArchivePaths.upwards(ArchivePaths.parent(file.name)).anyMatch(this::isNewAndNumbered);
-  }
-
   /**
    * Whether the baseline lacks these contents. Its time tells a file from its successor, also after
    * a rename or a load.

@@ -64,8 +64,11 @@ final class Changes {
     return lastMarker.filter(baseline::isFresh).isPresent();
   }
 
-  boolean hasNewMarkedDirectory() {
-    return lastMarker.filter(baseline::isInANewNumberedDirectory).isPresent();
+  /** Whether the last marker is in a new checkpoint directory, of which the file is no part. */
+  boolean hasNewMarkedDirectoryBeside(Seen file) {
+    var numbered = new NumberedDirectories(activity, baseline);
+    return lastMarker.filter(marker -> numbered.setApart(file, marker)).isPresent()
+        && !numbered.showAShard(file);
   }
 
   /** Whether all that the job has done since is to truncate a file that it had just finished. */

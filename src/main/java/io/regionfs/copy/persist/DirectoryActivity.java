@@ -30,6 +30,7 @@ final class DirectoryActivity {
     boolean isDirectory;
     boolean isOpen;
     boolean isLog;
+    boolean wasLogAtTheStart;
     boolean wasTruncated;
     boolean isLarge; // also after a truncation
     boolean isSteady;
@@ -72,7 +73,7 @@ final class DirectoryActivity {
       one.began =
           one.sized = one.changed = one.active = earlier(one.modified, base.header().time());
       one.isOpen = entry.version().isEmpty();
-      one.isLog = entry.log();
+      one.isLog = one.wasLogAtTheStart = entry.log();
     }
   }
 

@@ -17,6 +17,7 @@ final class LogRules {
 
   private final QuietRule quiet;
   private final Baseline baseline;
+  private final NumberedDirectories numbered;
   private final Instant newestGeneration;
   private final List<Seen> files;
   private final List<Seen> finished;
@@ -27,6 +28,7 @@ final class LogRules {
   LogRules(DirectoryActivity activity, Baseline baseline, Instant newestGeneration) {
     this.quiet = activity.rule;
     this.baseline = baseline;
+    this.numbered = new NumberedDirectories(activity, baseline);
     this.newestGeneration = newestGeneration;
     this.files = activity.files();
     this.finished = only(files, this::isFinishedLargeFile);
@@ -36,7 +38,7 @@ final class LogRules {
   private boolean isEndOfASave(Seen file) {
     return file.isMarker
         ? baseline.isFresh(file)
-        : isFinishedLargeFile(file) && baseline.isInANewNumberedDirectory(file);
+        : isFinishedLargeFile(file) && numbered.contain(file);
   }
 
   private boolean isFinishedLargeFile(Seen file) {
@@ -90,18 +92,19 @@ final class LogRules {
           && !baseline.isNew(directory);
     }
     return !parent(finishedFile.name).equals(directory)
-        || (wasBeingWrittenInTheGenerationBefore(file) && !baseline.isNewAndNumbered(directory));
+        || (wasBeingWrittenInTheGenerationBefore(file) && !numbered.showAShard(file));
   }
 
   /** A mapped buffer does, however soon the save follows its start. A slow shard grows. */
   private boolean keepsItsSizeBesideASave(Seen file) {
     return quiet.isPause(file.sized, file.active)
         && !file.wasTruncated
-        && !baseline.isInANewNumberedDirectory(file)
         && Stream.concat(
-                endsOfSaves.stream(),
+                endsOfSaves.stream()
+                    .filter(end -> !numbered.contain(file) || numbered.setApart(file, end)),
                 finished.stream().filter(later -> quiet.isPause(file.sized, later.began)))
-            .anyMatch(end -> outlasts(file, end.changed));
+            .anyMatch(end -> outlasts(file, end.changed))
+        && !numbered.showAShard(file);
   }
 
   private boolean outlasts(Seen file, Instant endOfSave) {

@@ -77,9 +77,7 @@ final class SaveRules {
 
   /** No look may have seen that the file is a log or a buffer, and none will follow. */
   private boolean wouldCostAMarkedDirectory(Seen file) {
-    return !look.jobRuns()
-        && changes.hasNewMarkedDirectory()
-        && !changes.baseline.isInANewNumberedDirectory(file);
+    return !look.jobRuns() && changes.hasNewMarkedDirectoryBeside(file);
   }
 
   /** A lost file stays open, but is active no more. */

@@ -76,6 +76,9 @@ final class ModelJob {
   /** Between the first and the last action of a save. */
   boolean isSaving;
 
+  /** Since the last start. */
+  boolean hasBegunASave;
+
   /** How many of the last actions have only computed. */
   int calmActions;
 
@@ -126,6 +129,7 @@ final class ModelJob {
     actions.clear();
     calmActions = 0;
     isSaving = false;
+    hasBegunASave = false;
     step = stepIn(directory.contents());
     if (!layout.isInPlace()) {
       Lists.only(saves, save -> save.step > step)
@@ -143,6 +147,7 @@ final class ModelJob {
 
   void act() {
     if (actions.isEmpty()) {
+      hasBegunASave = true;
       plan(++step);
       idle(14 + random.nextInt(20));
     }

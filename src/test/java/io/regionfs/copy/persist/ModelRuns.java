@@ -91,6 +91,10 @@ final class ModelRuns {
     }
   }
 
+  boolean hasPassedSince(Instant time) {
+    return lastPass.isAfter(time);
+  }
+
   /** A file whose version the target has is not missed. */
   void lose(String name) {
     miss(name, directory.now);

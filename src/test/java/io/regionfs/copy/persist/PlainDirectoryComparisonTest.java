@@ -10,6 +10,7 @@ import io.regionfs.testing.Rounds;
 import io.regionfs.testing.Seeds;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -54,7 +55,12 @@ class PlainDirectoryComparisonTest {
   @ParameterizedTest
   @CsvSource({
     "LIGHTNING, 118", // a lost checkpoint, after which the job has overwritten a stored file
-    "DEEPSPEED, 152" // a kill just after the tracker file, before the last rank has finished
+    "DEEPSPEED, 152", // a kill just after the tracker file, before the last rank has finished
+    "LIGHTNING, 259", // a kill before the first pass, with a buffer in a new run7/
+    "LAST_CKPT, 259",
+    "LIGHTNING, 366", // the same, and only the last checkpoint is kept
+    "LIGHTNING, 452", // a log is lost in its first seconds
+    "LIGHTNING, 500" // a kill before the first pass and the first save, with a new buffer
   })
   void rareEndsFindWhatAPlainDirectoryHad(Layout layout, long seed) throws IOException {
     compare(layout, seed);
@@ -119,8 +125,12 @@ class PlainDirectoryComparisonTest {
     void run() throws IOException {
       End end = List.of(End.values()).get(random.nextInt(End.values().length));
       int plainBefore = plainJob.stepIn(plain.contents());
+      Map<String, Content> atStart = runs.directory.contents();
+      Instant start = runs.directory.now;
       work(end);
       Map<String, Content> left = runs.directory.contents();
+      boolean logMayBeOfASave = hasLogLikeAFileOfASave(atStart, start);
+      boolean bufferMayBeASave = hasBufferLikeAHangingSave(atStart, start);
       Set<String> lost = new HashSet<>();
       if (end == End.LOSES_A_HOST) {
         lost.addAll(Lists.only(left.keySet(), name -> runs.directory.get(name).host == 1));
@@ -140,9 +150,6 @@ class PlainDirectoryComparisonTest {
         assertThat(highestStoredStep())
             .as("no whole checkpoint is displaced: %s", story)
             .isGreaterThanOrEqualTo(storedStep);
-      }
-      if (end == End.LOSES_A_HOST && lost.stream().allMatch(name -> name.contains("logs/"))) {
-        assertThat(hasPassed).as("a dead host's log blocks nothing: %s", story).isTrue();
       }
       List<Manifest> kept = runs.generations();
       kept.forEach(
@@ -164,8 +171,15 @@ class PlainDirectoryComparisonTest {
       } else if (wasAtRest && (!isPartialLoss || !hasPassed)) {
         assertThat(job.findsHalfACheckpoint(found)).as("half a checkpoint: %s", story).isFalse();
       }
+      if (end == End.LOSES_A_HOST && lost.stream().allMatch(name -> name.contains("logs/"))) {
+        assertThat(hasPassed || (logMayBeOfASave && found.equals(atStart)))
+            .as("a dead host's log blocks nothing: %s", story)
+            .isTrue();
+      }
       if (end == End.KILLED && !job.hasLogs && job.calmActions > 11) {
-        assertThat(contentsOf(chosen.whole())).as("a kill at rest: %s", story).isEqualTo(left);
+        assertThat(contentsOf(chosen.whole()))
+            .as("a kill at rest: %s", story)
+            .isIn(bufferMayBeASave ? List.of(left, atStart) : List.of(left));
       }
       boolean isLoss = end.compareTo(End.KILLED) > 0;
       advanced.add(!isLoss && plainJob.stepIn(plain.contents()) > plainBefore);
@@ -177,6 +191,31 @@ class PlainDirectoryComparisonTest {
               && end.compareTo(End.KILLED) < 0
               && !job.findsHalfACheckpoint(found)
               && !job.changesFormat;
+    }
+
+    /**
+     * A new log that has been written for less than the quiet time, beside a large database. A save
+     * that appends to its index shows the same, and must not be stored without that file. Only an
+     * open file outside of numbered directories is known to be a log by then.
+     */
+    boolean hasLogLikeAFileOfASave(Map<String, Content> atStart, Instant start) {
+      String name = job.top + "logs/rank1/loss";
+      ModelDirectory.Node log = runs.directory.nodes.get(name);
+      return log != null
+          && !atStart.containsKey(name)
+          && !QuietRule.DEFAULT.isPause(start, log.modified)
+          && (!log.isOpen || !job.top.isEmpty());
+    }
+
+    /**
+     * A new buffer that no pass has read, and beside which no save has begun. A checkpoint that
+     * hangs shows the same, and the next job must not get that.
+     */
+    boolean hasBufferLikeAHangingSave(Map<String, Content> atStart, Instant start) {
+      return !job.buffer.isEmpty()
+          && !atStart.containsKey(job.buffer)
+          && !job.hasBegunASave
+          && !runs.hasPassedSince(start);
     }
 
     int highestStoredStep() throws IOException {

@@ -70,6 +70,25 @@ class SaveRulesTest {
           m | a m. pass 9 b-1+ b-0 m. 9 KILLED                    | a m
           m | a m. pass 2/b+ 2/c/a m. 9 KILLED                    | a m
           m | pass 1/a 1/m. pass 1 b+ 9 KILLED                    | 1/a 1/m
+          # Before any save, a buffer looks the same as a first checkpoint that hangs
+          ''| pass x. a+ 7 KILLED                                 | ''
+          # The directory of a whole run has a number too
+          ''| pass r7/buf+ 9 r7/a 9 KILLED                        | r7/a r7/buf
+          ''| pass r7/buf+ 9 r7/c1 9 r7/c2 -r7/c1 9 KILLED        | r7/buf r7/c2
+          ''| pass r7/b0+ r7/b1+ 9 r7/a 9 KILLED                  | r7/a r7/b0 r7/b1
+          ''| pass r7/db+ 9 pass r7/db+ r7/a 1 r7/db+ 9 r7/db+ KILLED | r7/a r7/db
+          ''| pass r7/buf+ 1 r7/1/a 9 KILLED                      | r7/1/a r7/buf
+          m | pass r7/log+ 1 r7/1/a r7/1/m. 1 KILLED              | r7/1/a r7/1/m r7/log
+          ''| r7/b+ 9 r7/a 9 WARNED restart r8/b+ 9 r8/a 9 KILLED | r7/a r7/b r8/a r8/b
+          # There, a file is a shard if it follows another step, rank or shard
+          ''| 1/a 9 pass 2/b+ 9 pass 2/c 9 KILLED                 | 1/a
+          ''| 1/a 1/b 9 pass 2/b+ 9 2/a 9 KILLED                  | 1/a 1/b
+          ''| 1/a 1/b 9 pass -1 2/b+ 9 2/a 9 KILLED               | 1/a 1/b
+          ''| 1/a 1/b WARNED restart 2/b+ 9 pass 2/a 9 KILLED     | 1/a 1/b
+          ''| pass 1/b1+ 1/b0 9 pass 1/a 9 KILLED                 | ''
+          ''| 1/b+ 9 1/a 9 1/b= 9 pass 2/b+ 9 2/a 9 KILLED        | 1/a 1/b
+          m | 1/b 1/r0/m. pass 2/b+ 2/r0/m. 9 KILLED              | 1/b 1/r0/m
+          m | pass 1/r1/b+ 1/r0/m. 9 KILLED                       | ''
           # A slower rank after the marker, and a close that is reported late
           m | 1/a m. pass 2/a 2/b+ m. look KILLED                 | 1/a m
           m | a m. pass c b+ m. look KILLED                       | a m
@@ -103,6 +122,9 @@ class SaveRulesTest {
           m | 1/a m. pass 2/a m. -1 ?2 pass                       | 1/a m
           ''| r0/a r1/a 9 pass r0/b r1/b ?r0 9 pass               | r0/a r1/a
           ''| a opt/a 9 pass x. a opt/a ?opt 9 pass               | a opt/a
+          # Until it has been written for the quiet time, a log looks the same as a save's index
+          ''| a 9 pass b+ x. 2 b+ x. 2 b+ x. !x FAILED            | a
+          ''| a 9 pass b+ x. 3 b+ x. 3 b+ x. !x FAILED            | a b
           # Lost files
           m | 1/a m. pass 2/x/rng. 60 2/y/a m. !2/x/rng pass      | 1/a m
           m | 1/a m. pass 2/rng. !2/rng 9 2/a m. pass             | 1/a m
