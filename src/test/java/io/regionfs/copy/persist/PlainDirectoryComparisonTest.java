@@ -60,7 +60,8 @@ class PlainDirectoryComparisonTest {
     "LAST_CKPT, 259",
     "LIGHTNING, 366", // the same, and only the last checkpoint is kept
     "LIGHTNING, 452", // a log is lost in its first seconds
-    "LIGHTNING, 500" // a kill before the first pass and the first save, with a new buffer
+    "LIGHTNING, 500", // a kill before the first pass and the first save, with a new buffer
+    "TRAINER, 594" // two starts load a generation that lacks the files of a dead host
   })
   void rareEndsFindWhatAPlainDirectoryHad(Layout layout, long seed) throws IOException {
     compare(layout, seed);
@@ -95,6 +96,10 @@ class PlainDirectoryComparisonTest {
     final List<Integer> steps = new ArrayList<>(List.of(0));
 
     final List<Boolean> advanced = new ArrayList<>(List.of(false));
+
+    /** By generation: what had been lost at its first load. A later start may load it again. */
+    final Map<Long, Set<String>> losses = new HashMap<>();
+
     boolean wasAtRest = true;
     boolean wasBufferWhole;
     boolean hasLostRows;
@@ -162,7 +167,7 @@ class PlainDirectoryComparisonTest {
       Restore chosen = runs.restart();
       Map<String, Content> found = runs.directory.contents();
       story.append("\nloads %d: %s".formatted(chosen.manifest().generation(), found.keySet()));
-      requireFormerState(chosen, lost);
+      requireFormerState(chosen, losses.computeIfAbsent(chosen.whole().generation(), _ -> lost));
       requireCountedRows(chosen.manifest(), found);
       boolean isPartialLoss = end == End.LOSES_A_HOST || end == End.FILLS_THE_MEMORY;
       if (end.compareTo(End.KILLED) < 0) {
