@@ -56,6 +56,9 @@ public final class CommandRevision {
   /** A file that was last reported as empty is unsettled when its holder's journal is given up. */
   public static final int DOUBTS_EMPTY_FILES = 7;
 
+  /** The service remembers whether a host has ended without leaving. */
+  public static final int NOTES_SILENT_HOSTS = 7;
+
   public static final int LATEST = 7;
 
   private CommandRevision() {}

@@ -9,6 +9,7 @@ import io.regionfs.base.model.ReplicaSet;
 import io.regionfs.metadata.ClusterVersion;
 import io.regionfs.metadata.CommandDescription;
 import io.regionfs.metadata.CommandDescription.ChangedName;
+import io.regionfs.metadata.CommandRevision;
 import io.regionfs.metadata.ProtoConversions;
 import io.regionfs.metadata.state.commands.AllowanceCommands;
 import io.regionfs.metadata.state.commands.CacheCommands;
@@ -357,7 +358,8 @@ public final class Namespace {
 
   private Reply expireNode(ExpireNode expiry, CommandTime now) {
     int node = expiry.getNode();
-    nodes.expire(node, expiry.getLeft(), now.nanos());
+    boolean isSilent = !expiry.getLeft() && now.revision() >= CommandRevision.NOTES_SILENT_HOSTS;
+    nodes.expire(node, isSilent, now.nanos());
     inodes.delegations().ended(node, inodes);
     sessions.endAll(node);
     if (expiry.getLeft()) {

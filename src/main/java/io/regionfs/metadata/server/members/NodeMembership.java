@@ -307,7 +307,9 @@ public final class NodeMembership {
             .setExpireNode(ExpireNode.newBuilder().setNode(node).setLeft(left))
             .build();
     CompletableFuture<Reply> expired =
-        proposals.propose(operation).whenComplete((reply, failure) -> changed.run());
+        proposals
+            .propose(operation, CommandRevision.LATEST)
+            .whenComplete((reply, failure) -> changed.run());
     return isProgram(node) ? expired.thenCompose(reply -> forget(node)) : expired;
   }
 

@@ -96,7 +96,12 @@ public final class Proposals {
 
   /** Proposes a command of the service itself. Fails also with {@link LogFullException}. */
   public CompletableFuture<Reply> propose(Operation operation) {
-    return propose(Command.newBuilder().setOperation(operation));
+    return propose(operation, 0);
+  }
+
+  /** The same by the rules of a {@link CommandRevision}, as far as all replicas know them. */
+  public CompletableFuture<Reply> propose(Operation operation, int revision) {
+    return propose(Command.newBuilder().setOperation(operation).setRevision(allowed(revision)));
   }
 
   /** Proposes a command of the service itself. A failure is only logged. */
@@ -104,10 +109,10 @@ public final class Proposals {
     proposeUnanswered(operation, 0);
   }
 
-  /** The same by the rules of a {@link CommandRevision}, as far as all replicas know them. */
+  /** The same with a revision, as for {@link #propose(Operation, int)}. */
   @SuppressWarnings("FutureReturnValueIgnored") // logged
   public void proposeUnanswered(Operation operation, int revision) {
-    propose(Command.newBuilder().setOperation(operation).setRevision(allowed(revision)))
+    propose(operation, revision)
         .exceptionally(failure -> {
           LOG.debug("{} was not carried out", operation.getOperationCase(), failure);
           return FixedReplies.DONE;

@@ -301,10 +301,10 @@ public final class Nodes {
     return null;
   }
 
-  public void expire(int id, boolean left, long now) {
+  public void expire(int id, boolean silent, long now) {
     Member member = byId.get(id);
     if (member != null) {
-      member.silent = !left && (member.living || member.silent);
+      member.silent = silent && (member.living || member.silent);
     }
     if (member != null && member.living) {
       member.living = false;
