@@ -71,6 +71,7 @@ def reads_fail() -> None:
     array = mmap.mmap(os.open(f"{here}/f", os.O_RDWR), 0)
     overfill(array)
 
+    expect(subprocess.run(["tar", "--sparse", "-cf-", "-C", there, "f"], capture_output=True).returncode, 2)
     copy = os.open(f"{there}/copy", os.O_WRONLY | os.O_CREAT)
     for fd in [*earlier, os.open(f"{there}/f", os.O_RDWR), os.open(f"{here}/f", os.O_RDONLY)]:
         expect(outcome(os.preadv, fd, [mmap.mmap(-1, PAGE)], LAST), "EIO")

@@ -110,13 +110,8 @@ public final class FileAttributes {
     Attributes merged = current != null ? current : withoutHome(committed);
     inodes.sizeOutdated(committed.inode(), current == null);
 
-    return inodes.withAccessTime(merged.storage().lacksStores() ? withMemory(merged) : merged);
-  }
-
-  /** {@code tar --sparse} would take a file without memory for a hole, and not read it. */
-  private static Attributes withMemory(Attributes file) {
-    long allocated = Math.max(Block.BYTES, file.allocatedBytes());
-    return file.with(new RegionStat(file.size(), allocated, file.mtime(), file.ctime()));
+    return inodes.withAccessTime(
+        merged.storage().lacksStores() ? withoutHoles(merged, merged.size()) : merged);
   }
 
   private Attributes withoutHome(Attributes committed) {
@@ -125,16 +120,20 @@ public final class FileAttributes {
 
   /**
    * A file that may have lost bytes must not pass as empty, because tar(1) and sendfile(2) do not
-   * read such a file. So it shows one byte, which is never stored and whose read fails. It also
-   * shows a page of memory, or {@code tar --sparse} would take it for a hole.
+   * read such a file. So it shows one byte, which is never stored and whose read fails.
    */
   private static Attributes neverEmpty(Attributes committed) {
-    return committed.with(
-        new RegionStat(
-            Math.max(1, committed.size()),
-            Math.max(Block.BYTES, committed.allocatedBytes()),
-            committed.mtime(),
-            committed.ctime()));
+    return withoutHoles(committed, Math.max(1, committed.size()));
+  }
+
+  /**
+   * For a file that cannot be read. If it seemed to have holes, {@code tar --sparse} would search
+   * for them, and ignore the errors of that search.
+   */
+  private static Attributes withoutHoles(Attributes file, long size) {
+    long pages = Math.min(Math.ceilDiv(size, Block.BYTES), Long.MAX_VALUE / Block.BYTES);
+    long allocated = Math.max(pages * Block.BYTES, file.allocatedBytes());
+    return file.with(new RegionStat(size, allocated, file.mtime(), file.ctime()));
   }
 
   /** Whether the home had no region only because the file's first writer had not reached it. */
