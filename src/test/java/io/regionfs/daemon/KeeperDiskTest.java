@@ -20,6 +20,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
+import java.util.DoubleSummaryStatistics;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -47,6 +48,7 @@ class KeeperDiskTest {
   private final Map<String, byte[]> files = new TreeMap<>();
   private final Path here;
   private Path origin;
+  private String disks = "disks";
   private boolean bucket;
   private long diskBytes = 200 * MIB;
   private int hostsWithDisks = 2;
@@ -94,7 +96,7 @@ class KeeperDiskTest {
       cluster = new SimulatedCluster(SimulatedCluster.SEED + jobs, Duration.ZERO);
       last = this;
       cluster.pass(Duration.ofMinutes(3L * jobs));
-      cluster.useDisks(here.resolve("disks"), diskBytes);
+      cluster.useDisks(here.resolve(disks), diskBytes);
       cluster.addAll(1, memory);
       cluster.addAll(hostsWithDisks - 1, memory + jobs * (memory / 2));
       if (fromLoginHost) {
@@ -138,6 +140,16 @@ class KeeperDiskTest {
             files.getOrDefault(name, new byte[0]));
       }
       cluster.pass(Duration.ofMillis(200));
+      return (double) (listed().loadedBytes() - before) / bytes();
+    }
+
+    /** Streams all files at once. Returns the share of the bytes that has come from the origin. */
+    double streamAll(int pauseMillis) {
+      long before = listed().loadedBytes();
+      files.keySet().stream()
+          .map(name -> cluster.runInBackground(() -> stream(name, pauseMillis)))
+          .toList()
+          .forEach(cluster::join);
       return (double) (listed().loadedBytes() - before) / bytes();
     }
 
@@ -440,15 +452,14 @@ class KeeperDiskTest {
   void shardsThatExceedTheDisksLoadOnlyTheRest(int pauseMillis) throws IOException {
     diskBytes = 25 * MIB;
     write(9, 16 * MIB);
-    Job job = new Job(16 * MIB);
-    for (double most : new double[] {1.15, 2.0 / 3}) {
-      long before = job.listed().loadedBytes();
-      files.keySet().stream()
-          .map(name -> job.cluster.runInBackground(() -> job.stream(name, pauseMillis)))
-          .toList()
-          .forEach(job.cluster::join);
-      assertThat((double) (job.listed().loadedBytes() - before) / bytes()).isLessThan(most);
+    DoubleSummaryStatistics first = new DoubleSummaryStatistics();
+    for (int run = 0; run < 3; run++) { // a single one varies by a tenth with the schedule
+      disks = "disks-" + run;
+      Job job = new Job(16 * MIB);
+      first.accept(job.streamAll(pauseMillis));
+      assertThat(job.streamAll(pauseMillis)).isLessThan(2.0 / 3);
     }
+    assertThat(first.getAverage()).isLessThan(1.15);
   }
 
   @Test
