@@ -206,11 +206,14 @@ class ArchitectureTest {
           Map.entry(
               "kubernetes",
               Set.of("kubernetes.csi", "daemon", "daemon.admin", "base.posix", "base.model")),
+          Map.entry("copy.staging", Set.of("copy.archive", "base.posix", "base.model")),
           Map.entry("copy.persist", Set.of("copy.archive", "net.s3", "base.posix", "base.model")),
           Map.entry(
               "daemon.doctor",
               Set.of("daemon.admin", "client", "daemon", "base.model", "base.posix", "net.verbs")),
-          Map.entry("jobs", with(BELOW_PROCESSES, "daemon", "copy.archive", "daemon.doctor")),
+          Map.entry(
+              "jobs",
+              with(BELOW_PROCESSES, "daemon", "copy.archive", "copy.staging", "daemon.doctor")),
           Map.entry(
               "cli",
               with(
@@ -252,7 +255,7 @@ class ArchitectureTest {
    */
   private static final Map<String, Set<String>> IMPORTED_ONLY_BY =
       Map.ofEntries(
-          Map.entry("copy.archive.snapshot", Set.of("copy.persist", "temporary")),
+          Map.entry("copy.archive.snapshot", Set.of("copy.persist", "copy.staging")),
           Map.entry(
               "metadata.client",
               Set.of(

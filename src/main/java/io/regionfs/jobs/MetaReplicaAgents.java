@@ -1,8 +1,8 @@
 package io.regionfs.jobs;
 
+import io.regionfs.copy.staging.StagedInput;
 import io.regionfs.jobs.agent.AgentCall;
 import io.regionfs.jobs.agent.ClusterPlan;
-import io.regionfs.jobs.agent.StagedInput;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;

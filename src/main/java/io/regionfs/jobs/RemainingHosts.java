@@ -1,8 +1,9 @@
 package io.regionfs.jobs;
 
+import io.regionfs.copy.staging.Shares;
+import io.regionfs.copy.staging.StagingMessages;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.jobs.agent.AgentCall;
-import io.regionfs.jobs.agent.TreeCopy;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -54,18 +55,19 @@ final class RemainingHosts {
    *
    * @param onResults gets the answers of each attempt
    */
-  <Q, R> List<AgentCall.Item> share(
+  <Q, R> List<StagingMessages.Item> share(
       String step,
-      List<AgentCall.Item> items,
+      List<StagingMessages.Item> items,
       AgentCall<Q, R> call,
-      Function<List<AgentCall.Item>, Q> request,
+      Function<List<StagingMessages.Item>, Q> request,
       Consumer<Agents.Results<R>> onResults)
       throws InterruptedException {
-    List<AgentCall.Item> left = items;
+    List<StagingMessages.Item> left = items;
     for (int attempt = 0; attempt < ATTEMPTS && !hosts.isEmpty() && !left.isEmpty(); attempt++) {
       List<String> asked = List.copyOf(hosts);
-      List<List<AgentCall.Item>> shares = TreeCopy.shares(left, asked.size());
-      Function<String, List<AgentCall.Item>> shareOf = host -> shares.get(asked.indexOf(host));
+      List<List<StagingMessages.Item>> shares = Shares.of(left, asked.size());
+      Function<String, List<StagingMessages.Item>> shareOf =
+          host -> shares.get(asked.indexOf(host));
       onResults.accept(each(step, asked, call, shareOf.andThen(request)));
       left = asked.stream().filter(lost::containsKey).map(shareOf).flatMap(List::stream).toList();
     }

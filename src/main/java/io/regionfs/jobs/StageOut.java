@@ -3,13 +3,15 @@ package io.regionfs.jobs;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.base.model.CountFormat;
 import io.regionfs.base.posix.RawNames;
+import io.regionfs.copy.archive.ArchivePaths;
+import io.regionfs.copy.staging.Journals;
+import io.regionfs.copy.staging.Shares;
+import io.regionfs.copy.staging.StagedInput;
+import io.regionfs.copy.staging.StagingMessages;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.options.GenericMountOptions;
 import io.regionfs.jobs.agent.AgentCall;
 import io.regionfs.jobs.agent.ClusterPlan;
-import io.regionfs.jobs.agent.Journals;
-import io.regionfs.jobs.agent.StagedInput;
-import io.regionfs.jobs.agent.TreeCopy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -41,7 +43,7 @@ public final class StageOut {
   private final String from;
   private final StagedInput input;
   private final boolean toSource;
-  private final AgentCall.Source source;
+  private final StagingMessages.Source source;
   private final boolean deletes;
 
   /** Why the stage-out has failed, for the user. */
@@ -56,7 +58,7 @@ public final class StageOut {
     this.input = staging.storedInput(plan).below(subdirectory);
     this.toSource = isSource(staging.outside(), input);
     this.source =
-        new AgentCall.Source(from, plan.mountPoint(), toSource ? "" + staging.outside() : "");
+        new StagingMessages.Source(from, plan.mountPoint(), toSource ? "" + staging.outside() : "");
     this.deletes = deletes;
   }
 
@@ -120,7 +122,7 @@ public final class StageOut {
       checkWriters(mounted);
     }
     try {
-      AgentCall.Tree tree = list();
+      StagingMessages.Tree tree = list();
       copy(tree);
       if (failures.isEmpty()) {
         checkIsAsListed(tree);
@@ -153,8 +155,8 @@ public final class StageOut {
   }
 
   /** What cannot be listed does not keep the rest from being saved. */
-  private AgentCall.Tree list() throws InterruptedException {
-    AgentCall.Tree tree = one("listing files", AgentCall.LIST, source);
+  private StagingMessages.Tree list() throws InterruptedException {
+    StagingMessages.Tree tree = one("listing files", AgentCall.LIST, source);
     addFailures(tree.failures());
     return tree;
   }
@@ -174,9 +176,9 @@ public final class StageOut {
   }
 
   /** Programs without a mount, and the mounts of other commands, are not frozen. */
-  private void checkIsAsListed(AgentCall.Tree copied) throws InterruptedException {
-    AgentCall.Tree now = list();
-    Set<AgentCall.Item> files = new HashSet<>(copied.files());
+  private void checkIsAsListed(StagingMessages.Tree copied) throws InterruptedException {
+    StagingMessages.Tree now = list();
+    Set<StagingMessages.Item> files = new HashSet<>(copied.files());
     Set<String> directories = new HashSet<>(copied.directories());
     List<String> late =
         Stream.concat(
@@ -192,22 +194,22 @@ public final class StageOut {
     }
   }
 
-  private void copy(AgentCall.Tree tree) throws InterruptedException {
+  private void copy(StagingMessages.Tree tree) throws InterruptedException {
     say(tree.remarks());
-    List<AgentCall.Item> files = select(Journals.join(tree.files()), tree, false);
+    List<StagingMessages.Item> files = select(Journals.join(tree.files()), tree, false);
     Set<String> changed =
-        select(TreeCopy.items(tree.directories()), tree, true).stream()
+        select(Shares.items(tree.directories()), tree, true).stream()
             .map(item -> item.names().get(0))
             .collect(Collectors.toCollection(HashSet::new));
     List<String> needed = needed(tree, files, changed);
     List<String> withTop = Stream.concat(Stream.of("."), needed.stream()).toList();
-    AgentCall.Copy existing = request(TreeCopy.together(withTop), true, tree, List.of());
+    StagingMessages.Copy existing = request(Shares.together(withTop), true, tree, List.of());
     sayRemarks(noted(hosts.any("making directories", AgentCall.NARROW, existing)));
-    AgentCall.Prepared prepared =
+    StagingMessages.Prepared prepared =
         one(
             "making directories",
             AgentCall.PREPARE,
-            new AgentCall.Prepare("" + staging.outside(), needed));
+            new StagingMessages.Prepare("" + staging.outside(), needed));
     say(prepared.remarks());
     addFailures(prepared.failures());
     changed.addAll(prepared.made());
@@ -220,13 +222,14 @@ public final class StageOut {
             AgentCall.COPY,
             share -> request(share, false, tree, prepared.journals()),
             results -> sayRemarks(noted(results))));
-    AgentCall.Restore modes = new AgentCall.Restore("" + staging.outside(), prepared.unlocked());
+    StagingMessages.Restore modes =
+        new StagingMessages.Restore("" + staging.outside(), prepared.unlocked());
     noted(hosts.any("copying directories", AgentCall.RESTORE, modes));
     // Last, for their times and for those that are read-only.
     List<String> names = tree.directories().stream().filter(changed::contains).toList();
     var last =
-        new AgentCall.Directories(
-            request(TreeCopy.together(names), true, tree, List.of()), prepared.made());
+        new StagingMessages.Directories(
+            request(Shares.together(names), true, tree, List.of()), prepared.made());
     sayRemarks(noted(hosts.any("copying directories", AgentCall.FINISH_DIRECTORIES, last)));
     if (failures.isEmpty()) {
       staging.sayCopied(amount, from, "" + staging.outside());
@@ -234,31 +237,31 @@ public final class StageOut {
     }
   }
 
-  private void addUnanswered(List<AgentCall.Item> items) {
+  private void addUnanswered(List<StagingMessages.Item> items) {
     addFailures(namesOf(items).map(name -> "not copied: " + shown(from, name)).toList());
   }
 
-  private static long unchanged(AgentCall.Tree tree, List<AgentCall.Item> copied) {
+  private static long unchanged(StagingMessages.Tree tree, List<StagingMessages.Item> copied) {
     Set<String> names = namesOf(copied).collect(Collectors.toSet());
     return tree.files().stream()
         .filter(item -> item.names().stream().noneMatch(names::contains))
         .count();
   }
 
-  private static Stream<String> namesOf(List<AgentCall.Item> items) {
+  private static Stream<String> namesOf(List<StagingMessages.Item> items) {
     return items.stream().flatMap(item -> item.names().stream());
   }
 
-  private void applyRemovals(AgentCall.Tree tree) throws InterruptedException {
+  private void applyRemovals(StagingMessages.Tree tree) throws InterruptedException {
     Map<String, StagedInput.Version> missing = input.missingIn(tree);
     if (missing.isEmpty()) {
       return;
     }
-    AgentCall.Removed removed =
+    StagingMessages.Removed removed =
         one(
             "looking for removed files",
             AgentCall.REMOVED_FILES,
-            new AgentCall.Removal(from, "" + staging.outside(), missing, deletes));
+            new StagingMessages.Removal(from, "" + staging.outside(), missing, deletes));
     sayFiles("removed %s, as the job has: %s", removed.deleted());
     sayFiles(
         deletes
@@ -282,15 +285,15 @@ public final class StageOut {
     }
   }
 
-  private List<AgentCall.Item> select(
-      List<AgentCall.Item> items, AgentCall.Tree tree, boolean directories)
+  private List<StagingMessages.Item> select(
+      List<StagingMessages.Item> items, StagingMessages.Tree tree, boolean directories)
       throws InterruptedException {
     if (input.versions().isEmpty()) {
       return items;
     }
-    List<AgentCall.Item> selected = new ArrayList<>();
+    List<StagingMessages.Item> selected = new ArrayList<>();
     List<String> newer = new ArrayList<>();
-    List<AgentCall.Selected> replies = new ArrayList<>();
+    List<StagingMessages.Selected> replies = new ArrayList<>();
     addUnanswered(
         hosts.share(
             "looking for changes",
@@ -298,7 +301,7 @@ public final class StageOut {
             AgentCall.SELECT,
             share -> request(share, directories, tree, List.of()),
             results -> replies.addAll(noted(results).values())));
-    for (AgentCall.Selected reply : replies) {
+    for (StagingMessages.Selected reply : replies) {
       selected.addAll(reply.items());
       newer.addAll(reply.newer());
     }
@@ -312,13 +315,13 @@ public final class StageOut {
 
   /** The changed directories, and the parents of all that is copied. Parents come first. */
   private static List<String> needed(
-      AgentCall.Tree tree, List<AgentCall.Item> files, Set<String> changed) {
+      StagingMessages.Tree tree, List<StagingMessages.Item> files, Set<String> changed) {
     Set<String> needed = new HashSet<>(Set.of("."));
-    Stream.concat(changed.stream(), namesOf(files).map(TreeCopy::parent))
+    Stream.concat(changed.stream(), namesOf(files).map(ArchivePaths::parent))
         .forEach(directory -> {
           String name = directory;
           while (needed.add(name)) {
-            name = TreeCopy.parent(name);
+            name = ArchivePaths.parent(name);
           }
         });
     return tree.directories().stream().filter(needed::contains).toList();
@@ -327,16 +330,19 @@ public final class StageOut {
   /**
    * @param journals those that the target has
    */
-  private AgentCall.Copy request(
-      List<AgentCall.Item> items, boolean directories, AgentCall.Tree tree, List<String> journals) {
+  private StagingMessages.Copy request(
+      List<StagingMessages.Item> items,
+      boolean directories,
+      StagingMessages.Tree tree,
+      List<String> journals) {
     Map<String, String> links =
         namesOf(items)
             .filter(tree.links()::containsKey)
             .collect(Collectors.toMap(name -> name, tree.links()::get));
     var versions = input.versionsOf(Stream.concat(namesOf(items), journals.stream()));
-    AgentCall.Input known =
-        new AgentCall.Input(versions, toSource, links, journals, source.mountPoint());
-    return new AgentCall.Copy(from, "" + staging.outside(), items, true, directories, known);
+    StagingMessages.Input known =
+        new StagingMessages.Input(versions, toSource, links, journals, source.mountPoint());
+    return new StagingMessages.Copy(from, "" + staging.outside(), items, true, directories, known);
   }
 
   /** For a step without which the stage-out cannot go on. */
@@ -353,7 +359,7 @@ public final class StageOut {
     return results.replies();
   }
 
-  private void sayRemarks(Map<String, AgentCall.Copied> replies) {
+  private void sayRemarks(Map<String, StagingMessages.Copied> replies) {
     staging.sayWarnings(replies);
     say(replies.values().stream().flatMap(reply -> reply.remarks().stream()).toList());
   }

@@ -4,13 +4,14 @@ import io.regionfs.base.model.CountFormat;
 import io.regionfs.base.model.SizeFormat;
 import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.mounts.MountTable;
+import io.regionfs.copy.staging.Shares;
+import io.regionfs.copy.staging.StagedInput;
+import io.regionfs.copy.staging.StagingMessages;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.state.DefaultDirectories;
 import io.regionfs.jobs.agent.AgentCall;
 import io.regionfs.jobs.agent.ClusterPlan;
 import io.regionfs.jobs.agent.Fingerprint;
-import io.regionfs.jobs.agent.StagedInput;
-import io.regionfs.jobs.agent.TreeCopy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -101,22 +102,23 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
   void copyIn(ClusterPlan plan, boolean records) throws InterruptedException {
     String from = outside.toString();
     String to = plan.mountPoint();
-    AgentCall.Tree tree =
-        agents.one("listing files", hosts.get(0), AgentCall.LIST, AgentCall.Source.outside(from));
+    StagingMessages.Tree tree =
+        agents.one(
+            "listing files", hosts.get(0), AgentCall.LIST, StagingMessages.Source.outside(from));
     if (!tree.failures().isEmpty()) {
       throw new CommandException(tree.failures().get(0));
     }
-    AgentCall.Input none = AgentCall.Input.NONE;
-    var top = new AgentCall.Copy(from, to, TreeCopy.items(List.of(".")), false, true, none);
+    StagingMessages.Input none = StagingMessages.Input.NONE;
+    var top = new StagingMessages.Copy(from, to, Shares.items(List.of(".")), false, true, none);
     agents
         .one("looking at the mount", hosts.get(0), AgentCall.NARROW, top)
         .remarks()
         .forEach(agents.reporter()::say);
-    List<List<AgentCall.Item>> shares = TreeCopy.shares(tree.files(), hosts.size());
-    Function<String, List<AgentCall.Item>> share = host -> shares.get(hosts.indexOf(host));
+    List<List<StagingMessages.Item>> shares = Shares.of(tree.files(), hosts.size());
+    Function<String, List<StagingMessages.Item>> share = host -> shares.get(hosts.indexOf(host));
     String amount = amount(tree.files(), tree.directories().size());
     Set<String> vanished = new TreeSet<>(tree.vanished());
-    Consumer<Map<String, AgentCall.Copied>> note =
+    Consumer<Map<String, StagingMessages.Copied>> note =
         replies -> {
           sayWarnings(replies);
           replies.values().forEach(reply -> vanished.addAll(reply.vanished()));
@@ -126,14 +128,14 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
             "copying " + amount,
             hosts,
             AgentCall.COPY,
-            host -> new AgentCall.Copy(from, to, share.apply(host), false, false, none)));
+            host -> new StagingMessages.Copy(from, to, share.apply(host), false, false, none)));
     // Last, for their times and for those that are read-only.
-    AgentCall.Copy directories =
-        new AgentCall.Copy(from, to, TreeCopy.together(tree.directories()), false, true, none);
+    StagingMessages.Copy directories =
+        new StagingMessages.Copy(from, to, Shares.together(tree.directories()), false, true, none);
     note.accept(
         agents.all(
             "copying directories", hosts.subList(0, 1), AgentCall.COPY, host -> directories));
-    var all = new AgentCall.Share(to, TreeCopy.together(tree.names()));
+    var all = new StagingMessages.Share(to, Shares.together(tree.names()));
     agents.all(
         "ordering change times", hosts.subList(0, 1), AgentCall.ORDER_CHANGE_TIMES, host -> all);
     if (records) {
@@ -142,7 +144,7 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
     sayStagedIn(tree, vanished, to);
   }
 
-  private void sayStagedIn(AgentCall.Tree tree, Set<String> vanished, String to) {
+  private void sayStagedIn(StagingMessages.Tree tree, Set<String> vanished, String to) {
     if (!vanished.isEmpty()) {
       agents
           .reporter()
@@ -171,15 +173,21 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
 
   /** Each host reads the files that it has copied, which are in its own memory. */
   private void recordInput(
-      ClusterPlan plan, Function<String, List<AgentCall.Item>> share, List<String> directories)
+      ClusterPlan plan,
+      Function<String, List<StagingMessages.Item>> share,
+      List<String> directories)
       throws InterruptedException {
     String step = "noting the versions of the files";
     String mount = plan.mountPoint();
-    AgentCall.Share rest = new AgentCall.Share(mount, TreeCopy.items(directories));
+    StagingMessages.Share rest = new StagingMessages.Share(mount, Shares.items(directories));
     Map<String, StagedInput.Version> versions =
         new HashMap<>(agents.one(step, hosts.get(0), AgentCall.RECORD, rest).versions());
     agents
-        .all(step, hosts, AgentCall.RECORD, host -> new AgentCall.Share(mount, share.apply(host)))
+        .all(
+            step,
+            hosts,
+            AgentCall.RECORD,
+            host -> new StagingMessages.Share(mount, share.apply(host)))
         .values()
         .forEach(part -> versions.putAll(part.versions()));
     StagedInput input = new StagedInput(DefaultDirectories.resolved(outside).toString(), versions);
@@ -210,14 +218,14 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
     return plan.replicaHosts();
   }
 
-  static String amount(List<AgentCall.Item> files, long directories) {
+  static String amount(List<StagingMessages.Item> files, long directories) {
     return "%s (%s)"
         .formatted(
             CountFormat.files(files.size() + directories),
-            SizeFormat.format(files.stream().mapToLong(AgentCall.Item::bytes).sum()));
+            SizeFormat.format(files.stream().mapToLong(StagingMessages.Item::bytes).sum()));
   }
 
-  void sayWarnings(Map<String, AgentCall.Copied> replies) {
+  void sayWarnings(Map<String, StagingMessages.Copied> replies) {
     Map<String, String> warnings = new LinkedHashMap<>();
     replies.forEach((host, reply) -> warnings.put(host, reply.warning()));
     agents.reporter().say(warnings);

@@ -69,4 +69,9 @@ public record FileStat(
   public boolean isDirectory() {
     return type() == DIRECTORY;
   }
+
+  /** Since 1970. Times beyond the range of RegionFS wrap around, which only makes them differ. */
+  public long modifiedNanos() {
+    return modified().getEpochSecond() * 1_000_000_000L + modified().getNano();
+  }
 }

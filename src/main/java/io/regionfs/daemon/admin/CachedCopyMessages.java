@@ -1,5 +1,6 @@
 package io.regionfs.daemon.admin;
 
+import io.regionfs.base.model.JsonTuple;
 import java.util.List;
 
 /** The requests and replies of {@link ControlCommand} about cached copies of sealed files. */
@@ -39,7 +40,7 @@ public final class CachedCopyMessages {
    */
   public record Outcome(
       boolean finished, long bytes, String error, long diskBytes, boolean onlyOnDisks)
-      implements Json.Tuple {
+      implements JsonTuple {
     /** Without disks. */
     public Outcome(boolean finished, long bytes, String error) {
       this(finished, bytes, error, 0, false);

@@ -1,5 +1,6 @@
 package io.regionfs.daemon.admin;
 
+import io.regionfs.base.model.JsonTuple;
 import io.regionfs.base.model.Layout;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.ReplicaSet;
@@ -99,7 +100,7 @@ public final class FileMessages {
       boolean unsettled,
       List<List<Long>> parts,
       List<Integer> emptyParts)
-      implements Json.Tuple {
+      implements JsonTuple {
 
     /** The hosts of the file's parts, without the offsets at which the parts begin. */
     public Layout hosts() {

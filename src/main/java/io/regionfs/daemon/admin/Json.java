@@ -23,9 +23,6 @@ public final class Json {
           .registerTypeAdapterFactory(new RecordAdapters())
           .create();
 
-  /** A record that is written as the array of its components. New components go to the end. */
-  public interface Tuple {}
-
   /** A record that is written without some components; by default those that are null. */
   public interface Sparse {
     default boolean omits(String field, boolean isNull) {

@@ -1,6 +1,7 @@
 package io.regionfs.daemon.admin;
 
 import com.google.gson.annotations.SerializedName;
+import io.regionfs.base.model.JsonTuple;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -21,7 +22,7 @@ public final class MoveMessages {
    * @param begun the {@link Report#from} of an earlier reply; 0: no reply yet
    */
   public record Move(long inode, long ticket, String target, long from, long begun)
-      implements Json.Tuple {}
+      implements JsonTuple {}
 
   /** One report for each move, in their order. */
   public record Reports(List<Report> files) {}

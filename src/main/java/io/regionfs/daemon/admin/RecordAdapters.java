@@ -9,13 +9,14 @@ import com.google.gson.TypeAdapterFactory;
 import com.google.gson.reflect.TypeToken;
 import com.google.gson.stream.JsonReader;
 import com.google.gson.stream.JsonWriter;
+import io.regionfs.base.model.JsonTuple;
 import java.io.IOException;
 import java.lang.reflect.RecordComponent;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Extends Gson's mapping of records by {@link Json.Tuple}, {@link Json.Sparse} and lists that are
+ * Extends Gson's mapping of records by {@link JsonTuple}, {@link Json.Sparse} and lists that are
  * missing.
  */
 final class RecordAdapters implements TypeAdapterFactory {
@@ -49,14 +50,14 @@ final class RecordAdapters implements TypeAdapterFactory {
       for (RecordComponent component : components) {
         String name = component.getName();
         JsonElement field = fields.get(name);
-        if (value instanceof Json.Tuple) {
+        if (value instanceof JsonTuple) {
           values.add(field);
         } else if (!(value instanceof Json.Sparse sparse
             && sparse.omits(name, field.isJsonNull()))) {
           object.add(name, field);
         }
       }
-      trees.write(out, value instanceof Json.Tuple ? values : object);
+      trees.write(out, value instanceof JsonTuple ? values : object);
     }
 
     @Override

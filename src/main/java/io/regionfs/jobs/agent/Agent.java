@@ -2,6 +2,8 @@ package io.regionfs.jobs.agent;
 
 import io.regionfs.base.posix.processes.Processes;
 import io.regionfs.base.threads.DaemonThreads;
+import io.regionfs.copy.staging.JobChanges;
+import io.regionfs.copy.staging.RemovedFiles;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.admin.Json;
 import io.regionfs.daemon.state.DefaultDirectories;

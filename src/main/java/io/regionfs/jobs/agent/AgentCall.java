@@ -1,11 +1,11 @@
 package io.regionfs.jobs.agent;
 
+import io.regionfs.copy.staging.StagedInput;
+import io.regionfs.copy.staging.StagingMessages;
 import io.regionfs.daemon.admin.Json;
 import io.regionfs.daemon.admin.NodeStatus;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -137,15 +137,15 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
       new AgentCall<>("fingerprint", Text.class, Fingerprint.class, SHORT);
 
   /** Lists all that is below a directory. */
-  public static final AgentCall<Source, Tree> LIST =
-      new AgentCall<>("list", Source.class, Tree.class, LONG);
+  public static final AgentCall<StagingMessages.Source, StagingMessages.Tree> LIST =
+      new AgentCall<>("list", StagingMessages.Source.class, StagingMessages.Tree.class, LONG);
 
-  public static final AgentCall<Copy, Copied> COPY =
-      new AgentCall<>("copy", Copy.class, Copied.class, LONG);
+  public static final AgentCall<StagingMessages.Copy, StagingMessages.Copied> COPY =
+      new AgentCall<>("copy", StagingMessages.Copy.class, StagingMessages.Copied.class, LONG);
 
   /** Reads the versions of files that were just staged in. */
-  public static final AgentCall<Share, StagedInput> RECORD =
-      new AgentCall<>("record", Share.class, StagedInput.class, LONG);
+  public static final AgentCall<StagingMessages.Share, StagedInput> RECORD =
+      new AgentCall<>("record", StagingMessages.Share.class, StagedInput.class, LONG);
 
   public static final AgentCall<StagedInput, Empty> STORE_INPUT =
       new AgentCall<>("store-input", StagedInput.class, Empty.class, LONG);
@@ -189,32 +189,42 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
   public static final AgentCall<Empty, Troubles> TROUBLES =
       new AgentCall<>("troubles", Empty.class, Troubles.class, Duration.ofSeconds(20));
 
-  /** See {@link JobChanges}. */
-  public static final AgentCall<Copy, Selected> SELECT =
-      new AgentCall<>("select", Copy.class, Selected.class, LONG);
+  /** See {@link io.regionfs.copy.staging.JobChanges}. */
+  public static final AgentCall<StagingMessages.Copy, StagingMessages.Selected> SELECT =
+      new AgentCall<>("select", StagingMessages.Copy.class, StagingMessages.Selected.class, LONG);
 
-  /** See {@link TargetRights#narrow}. The items are directories, parents first. */
-  public static final AgentCall<Copy, Copied> NARROW =
-      new AgentCall<>("narrow", Copy.class, Copied.class, LONG);
+  /**
+   * See {@link io.regionfs.copy.staging.TargetRights#narrow}. The items are directories, parents
+   * first.
+   */
+  public static final AgentCall<StagingMessages.Copy, StagingMessages.Copied> NARROW =
+      new AgentCall<>("narrow", StagingMessages.Copy.class, StagingMessages.Copied.class, LONG);
 
   /** See {@link io.regionfs.copy.archive.ChangeTimes}. */
-  public static final AgentCall<Share, Empty> ORDER_CHANGE_TIMES =
-      new AgentCall<>("order-change-times", Share.class, Empty.class, LONG);
+  public static final AgentCall<StagingMessages.Share, Empty> ORDER_CHANGE_TIMES =
+      new AgentCall<>("order-change-times", StagingMessages.Share.class, Empty.class, LONG);
 
-  /** See {@link StageOutDirectories}. */
-  public static final AgentCall<Directories, Copied> FINISH_DIRECTORIES =
-      new AgentCall<>("finish-directories", Directories.class, Copied.class, LONG);
+  /** See {@link io.regionfs.copy.staging.ParallelCopy#finishDirectories}. */
+  public static final AgentCall<StagingMessages.Directories, StagingMessages.Copied>
+      FINISH_DIRECTORIES =
+          new AgentCall<>(
+              "finish-directories",
+              StagingMessages.Directories.class,
+              StagingMessages.Copied.class,
+              LONG);
 
-  /** See {@link TargetTree#prepare}. */
-  public static final AgentCall<Prepare, Prepared> PREPARE =
-      new AgentCall<>("prepare", Prepare.class, Prepared.class, LONG);
+  /** See {@link io.regionfs.copy.staging.TargetTree#prepare}. */
+  public static final AgentCall<StagingMessages.Prepare, StagingMessages.Prepared> PREPARE =
+      new AgentCall<>(
+          "prepare", StagingMessages.Prepare.class, StagingMessages.Prepared.class, LONG);
 
-  public static final AgentCall<Restore, Empty> RESTORE =
-      new AgentCall<>("restore", Restore.class, Empty.class, LONG);
+  public static final AgentCall<StagingMessages.Restore, Empty> RESTORE =
+      new AgentCall<>("restore", StagingMessages.Restore.class, Empty.class, LONG);
 
-  /** See {@link RemovedFiles}. */
-  public static final AgentCall<Removal, Removed> REMOVED_FILES =
-      new AgentCall<>("removed-files", Removal.class, Removed.class, LONG);
+  /** See {@link io.regionfs.copy.staging.RemovedFiles}. */
+  public static final AgentCall<StagingMessages.Removal, StagingMessages.Removed> REMOVED_FILES =
+      new AgentCall<>(
+          "removed-files", StagingMessages.Removal.class, StagingMessages.Removed.class, LONG);
 
   /** A line to the agent. */
   public record Request(long id, String call, Object body) {}
@@ -389,142 +399,4 @@ public record AgentCall<Q, R>(String name, Class<Q> request, Class<R> reply, Dur
    * @param complete false: there may be more
    */
   public record Contents(long files, long bytes, boolean complete) {}
-
-  /**
-   * A file with all its hard links. A name is relative, and each of its characters is one byte.
-   *
-   * @param stamp differs in a later listing if the file was written or replaced
-   */
-  public record Item(long bytes, List<String> names, String stamp) implements Json.Tuple {}
-
-  /**
-   * Asks for a tree.
-   *
-   * @param mountPoint empty unless the tree is the cluster's. Lost files are then left out, and so
-   *     are the origins' files in caches
-   * @param origin empty unless the tree is copied back to this directory, from which it came
-   */
-  public record Source(String directory, String mountPoint, String origin) {
-    public static Source outside(String directory) {
-      return new Source(directory, "", "");
-    }
-
-    boolean lastCopy() {
-      return !mountPoint.isEmpty();
-    }
-  }
-
-  /**
-   * All below a directory. Parents come before their subdirectories.
-   *
-   * @param failures why parts of the tree are missing
-   * @param links see {@link MountLinks#changes}
-   * @param remarks for the user, each about one link or cache
-   * @param vanished the names that were removed while they were listed
-   */
-  public record Tree(
-      List<Item> files,
-      List<String> directories,
-      List<String> failures,
-      Map<String, String> links,
-      List<String> remarks,
-      List<String> vanished) {
-    public List<String> names() {
-      return Stream.concat(TreeCopy.names(files).stream(), directories.stream()).toList();
-    }
-  }
-
-  /**
-   * Asks to copy files.
-   *
-   * @param lastCopy whether the source is deleted afterwards. The copy must then be on disk, and no
-   *     file may change meanwhile
-   * @param directories whether the items are directories
-   */
-  public record Copy(
-      String from,
-      String to,
-      List<Item> items,
-      boolean lastCopy,
-      boolean directories,
-      Input input) {}
-
-  /**
-   * What a stage-out knows about the items of a {@link Copy}.
-   *
-   * @param versions of those that were staged in, and of their journals and directories
-   * @param isTarget whether they came from the directory to which they are copied
-   * @param links see {@link MountLinks#changes}
-   * @param journals the names of {@link Journals} that the target has
-   * @param mountPoint of the cluster; empty in a stage-in
-   */
-  public record Input(
-      Map<String, StagedInput.Version> versions,
-      boolean isTarget,
-      Map<String, String> links,
-      List<String> journals,
-      String mountPoint) {
-    public static final Input NONE = new Input(Map.of(), false, Map.of(), List.of(), "");
-
-    boolean follows(String name) {
-      return MountLinks.FOLLOWED.equals(links.get(name));
-    }
-  }
-
-  /**
-   * A copy that has succeeded.
-   *
-   * @param warning about the first attribute that was refused or file that has changed, or empty
-   * @param remarks for the user, each about one file
-   * @param vanished the names that a stage-in has skipped, because they were removed meanwhile
-   */
-  public record Copied(String warning, List<String> remarks, List<String> vanished) {}
-
-  /**
-   * Asks to give directories their attributes.
-   *
-   * @param copy its items are directories, parents first
-   * @param made those that the target did not have before
-   */
-  public record Directories(Copy copy, List<String> made) {}
-
-  /** Some of the files below a directory. */
-  public record Share(String directory, List<Item> items) {}
-
-  /**
-   * What has to be copied.
-   *
-   * @param newer names that are left out because the target has newer files
-   */
-  public record Selected(List<Item> items, List<String> newer) {}
-
-  /** Asks for directories below a target. */
-  public record Prepare(String target, List<String> directories) {}
-
-  /**
-   * Directories that are ready for their files.
-   *
-   * @param made those that are new
-   * @param unlocked those that were read-only, with their modes
-   * @param journals the names of {@link Journals} in them
-   */
-  public record Prepared(
-      List<String> made,
-      List<Mode> unlocked,
-      List<String> remarks,
-      List<String> failures,
-      List<String> journals) {}
-
-  /** Asks which of these staged-in files the target has, now that the cluster lacks them. */
-  public record Removal(
-      String from, String to, Map<String, StagedInput.Version> versions, boolean deletes) {}
-
-  /** The files of a {@link Removal} that the target had. */
-  public record Removed(List<String> deleted, List<String> kept, List<String> failures) {}
-
-  /** The mode of a directory. */
-  public record Mode(String name, int mode) implements Json.Tuple {}
-
-  /** Asks to make directories below a target read-only again. */
-  public record Restore(String target, List<Mode> modes) {}
 }

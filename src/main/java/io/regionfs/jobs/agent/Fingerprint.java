@@ -24,7 +24,7 @@ public record Fingerprint(String names, long modified, long inode) {
       FileStat stat = AtSyscalls.stat(RawNames.of(directory) + "/.");
       return new Fingerprint(
           UUID.nameUUIDFromBytes(names.getBytes(StandardCharsets.UTF_8)).toString(),
-          FileVersions.modified(stat),
+          stat.modifiedNanos(),
           stat.inode());
     }
   }

@@ -4,6 +4,7 @@ import io.regionfs.base.model.SizeFormat;
 import io.regionfs.base.posix.DurableFiles;
 import io.regionfs.base.posix.UserLabel;
 import io.regionfs.base.posix.processes.Processes;
+import io.regionfs.copy.staging.StagedInput;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.daemon.admin.Json;
 import io.regionfs.daemon.state.DefaultDirectories;

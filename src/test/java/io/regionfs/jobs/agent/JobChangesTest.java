@@ -3,6 +3,9 @@ package io.regionfs.jobs.agent;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.regionfs.copy.staging.JobChanges;
+import io.regionfs.copy.staging.StagedInput;
+import io.regionfs.copy.staging.StagingMessages;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -42,20 +45,20 @@ class JobChangesTest {
       sparse.setLength(8 << 20);
     }
     copier.copy(
-        new AgentCall.Copy(
-            "" + source, "" + cluster, files(source), false, false, AgentCall.Input.NONE));
-    input = changes.record(new AgentCall.Share("" + cluster, files(cluster)));
+        new StagingMessages.Copy(
+            "" + source, "" + cluster, files(source), false, false, StagingMessages.Input.NONE));
+    input = changes.record(new StagingMessages.Share("" + cluster, files(cluster)));
   }
 
-  private List<AgentCall.Item> files(Path directory) throws Exception {
-    return copier.list(AgentCall.Source.outside("" + directory)).files();
+  private List<StagingMessages.Item> files(Path directory) throws Exception {
+    return copier.list(StagingMessages.Source.outside("" + directory)).files();
   }
 
-  private AgentCall.Copy request(List<AgentCall.Item> items, Path target) {
-    AgentCall.Input known =
-        new AgentCall.Input(
+  private StagingMessages.Copy request(List<StagingMessages.Item> items, Path target) {
+    StagingMessages.Input known =
+        new StagingMessages.Input(
             input.versions(), target.equals(source), Map.of(), List.of(), "" + cluster);
-    return new AgentCall.Copy("" + cluster, "" + target, items, true, false, known);
+    return new StagingMessages.Copy("" + cluster, "" + target, items, true, false, known);
   }
 
   private List<String> stageOut(Path target) throws Exception {
@@ -163,8 +166,9 @@ class JobChangesTest {
         Files.createDirectories(cluster.resolve("latest/deep")).resolve("model"), "second");
 
     assertThatThrownBy(() -> stageOut(elsewhere)).hasMessageContaining("is no directory");
-    AgentCall.Prepared prepared =
-        copier.prepare(new AgentCall.Prepare("" + elsewhere, List.of("./latest", "./latest/deep")));
+    StagingMessages.Prepared prepared =
+        copier.prepare(
+            new StagingMessages.Prepare("" + elsewhere, List.of("./latest", "./latest/deep")));
     assertThat(stageOut(elsewhere)).isEmpty();
 
     assertThat(prepared.remarks()).singleElement().asString().contains("latest.~1~");

@@ -1,5 +1,11 @@
 package io.regionfs.jobs.agent;
 
+import io.regionfs.copy.staging.JobChanges;
+import io.regionfs.copy.staging.Journals;
+import io.regionfs.copy.staging.RemovedFiles;
+import io.regionfs.copy.staging.Shares;
+import io.regionfs.copy.staging.StagedInput;
+import io.regionfs.copy.staging.StagingMessages;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -19,8 +25,8 @@ public final class LocalStaging {
     this.mount = mount;
   }
 
-  AgentCall.Tree list(Path source) throws IOException, InterruptedException {
-    return copier.list(AgentCall.Source.outside("" + source));
+  StagingMessages.Tree list(Path source) throws IOException, InterruptedException {
+    return copier.list(StagingMessages.Source.outside("" + source));
   }
 
   public void in(Path source) throws IOException, InterruptedException {
@@ -28,19 +34,19 @@ public final class LocalStaging {
   }
 
   /** Returns the names that have vanished. */
-  List<String> in(Path source, AgentCall.Tree tree) throws IOException, InterruptedException {
+  List<String> in(Path source, StagingMessages.Tree tree) throws IOException, InterruptedException {
     List<String> vanished = new ArrayList<>(tree.vanished());
     for (boolean directories : List.of(false, true)) {
-      var items = directories ? TreeCopy.together(tree.directories()) : tree.files();
+      var items = directories ? Shares.together(tree.directories()) : tree.files();
       var request =
-          new AgentCall.Copy(
-              "" + source, "" + mount, items, false, directories, AgentCall.Input.NONE);
+          new StagingMessages.Copy(
+              "" + source, "" + mount, items, false, directories, StagingMessages.Input.NONE);
       vanished.addAll(copier.copy(request).vanished());
     }
-    copier.orderChangeTimes(new AgentCall.Share("" + mount, TreeCopy.together(tree.names())));
-    List<AgentCall.Item> all = new ArrayList<>(tree.files());
-    all.addAll(TreeCopy.items(tree.directories()));
-    input = changes.record(new AgentCall.Share("" + mount, all));
+    copier.orderChangeTimes(new StagingMessages.Share("" + mount, Shares.together(tree.names())));
+    List<StagingMessages.Item> all = new ArrayList<>(tree.files());
+    all.addAll(Shares.items(tree.directories()));
+    input = changes.record(new StagingMessages.Share("" + mount, all));
     origin = "" + source;
     return vanished;
   }
@@ -48,40 +54,44 @@ public final class LocalStaging {
   /** Returns the remarks. */
   public List<String> out(Path from, Path to) throws IOException, InterruptedException {
     boolean toSource = origin.equals("" + to);
-    var tree = copier.list(new AgentCall.Source("" + from, "" + mount, toSource ? origin : ""));
+    var tree =
+        copier.list(new StagingMessages.Source("" + from, "" + mount, toSource ? origin : ""));
     if (!tree.failures().isEmpty()) {
       throw new IOException("" + tree.failures());
     }
     List<String> remarks = new ArrayList<>(tree.remarks());
     var early =
-        new AgentCall.Input(input.versions(), toSource, tree.links(), List.of(), "" + mount);
-    var all =
-        TreeCopy.together(Stream.concat(Stream.of("."), tree.directories().stream()).toList());
+        new StagingMessages.Input(input.versions(), toSource, tree.links(), List.of(), "" + mount);
+    var all = Shares.together(Stream.concat(Stream.of("."), tree.directories().stream()).toList());
     remarks.addAll(
-        copier.narrow(new AgentCall.Copy("" + from, "" + to, all, true, true, early)).remarks());
-    var prepared = copier.prepare(new AgentCall.Prepare("" + to, tree.directories()));
+        copier
+            .narrow(new StagingMessages.Copy("" + from, "" + to, all, true, true, early))
+            .remarks());
+    var prepared = copier.prepare(new StagingMessages.Prepare("" + to, tree.directories()));
     var known =
-        new AgentCall.Input(
+        new StagingMessages.Input(
             input.versions(), toSource, tree.links(), prepared.journals(), "" + mount);
-    List<AgentCall.Item> files =
+    List<StagingMessages.Item> files =
         changes
             .select(
-                new AgentCall.Copy(
+                new StagingMessages.Copy(
                     "" + from, "" + to, Journals.join(tree.files()), true, false, known))
             .items();
     remarks.addAll(
-        copier.copy(new AgentCall.Copy("" + from, "" + to, files, true, false, known)).remarks());
-    var directories = TreeCopy.together(tree.directories());
-    TreeCopy.restore(new AgentCall.Restore("" + to, prepared.unlocked()));
-    var last = new AgentCall.Copy("" + from, "" + to, directories, true, true, known);
-    copier.finishDirectories(new AgentCall.Directories(last, prepared.made()));
+        copier
+            .copy(new StagingMessages.Copy("" + from, "" + to, files, true, false, known))
+            .remarks());
+    var directories = Shares.together(tree.directories());
+    TreeCopy.restore(new StagingMessages.Restore("" + to, prepared.unlocked()));
+    var last = new StagingMessages.Copy("" + from, "" + to, directories, true, true, known);
+    copier.finishDirectories(new StagingMessages.Directories(last, prepared.made()));
     return remarks;
   }
 
-  AgentCall.Removed applyRemovals(Path to, boolean deletes)
+  StagingMessages.Removed applyRemovals(Path to, boolean deletes)
       throws IOException, InterruptedException {
     var missing = input.missingIn(list(mount));
     return RemovedFiles.apply(
-        new AgentCall.Removal("" + mount, "" + to, missing, deletes), () -> {});
+        new StagingMessages.Removal("" + mount, "" + to, missing, deletes), () -> {});
   }
 }

@@ -1,5 +1,6 @@
 package io.regionfs.jobs.agent;
 
+import io.regionfs.copy.staging.StagingMessages;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -10,7 +11,7 @@ public final class StageOutListing {
 
   /** A stage-out fails if there are any. */
   public static List<String> failures(Path mount, Path directory) throws IOException {
-    var source = new AgentCall.Source(directory.toString(), mount.toString(), "");
+    var source = new StagingMessages.Source(directory.toString(), mount.toString(), "");
     return new TreeCopy(bytes -> {}).list(source).failures();
   }
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.regionfs.base.threads.DaemonThreads;
+import io.regionfs.copy.staging.StagingMessages;
 import io.regionfs.testing.Rounds;
 import io.regionfs.testing.Seeds;
 import java.io.IOException;
@@ -146,7 +147,7 @@ class StagedRemovalsTest {
       write(source, name, "staged");
     }
     Files.createLink(source.resolve("link"), source.resolve("goes"));
-    AgentCall.Tree listed = staging.list(source);
+    StagingMessages.Tree listed = staging.list(source);
     Files.delete(source.resolve("goes"));
     Files.move(source.resolve("tmp"), top.resolve("tmp"));
     assertThat(staging.in(source, listed))
@@ -180,7 +181,7 @@ class StagedRemovalsTest {
         assertThat(unrelated.isBetween(before, after)).isFalse();
 
         Path cluster = Files.createDirectory(top.resolve("" + round));
-        AgentCall.Tree listed = staging.list(source);
+        StagingMessages.Tree listed = staging.list(source);
         assertThat(listed.failures()).isEmpty();
         new LocalStaging(cluster).in(source, listed);
         assertThat(cluster.resolve("stays")).hasContent("staged");

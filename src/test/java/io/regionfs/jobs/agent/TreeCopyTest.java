@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.assertj.core.api.Assumptions.assumeThatThrownBy;
 
 import io.regionfs.base.threads.DaemonThreads;
+import io.regionfs.copy.staging.Shares;
+import io.regionfs.copy.staging.StagingMessages;
 import io.regionfs.daemon.admin.CommandException;
 import io.regionfs.testing.Polling;
 import java.nio.file.Files;
@@ -26,12 +28,13 @@ class TreeCopyTest {
   void anAbortedStageOutLeavesNoUnfinishedCopy(@TempDir Path from, @TempDir Path to)
       throws Exception {
     Files.write(from.resolve("file"), new byte[32 << 20]);
-    List<AgentCall.Item> items = TreeCopy.together(List.of("./file"));
+    List<StagingMessages.Item> items = Shares.together(List.of("./file"));
     TreeCopy copier = new TreeCopy(bytes -> LockSupport.parkNanos(bytes * 500)); // 2 MB/s
-    FutureTask<AgentCall.Copied> copy =
+    FutureTask<StagingMessages.Copied> copy =
         new FutureTask<>(() ->
             copier.copy(
-                new AgentCall.Copy("" + from, "" + to, items, true, false, AgentCall.Input.NONE)));
+                new StagingMessages.Copy(
+                    "" + from, "" + to, items, true, false, StagingMessages.Input.NONE)));
     DaemonThreads.start(copy, "copy");
     Polling.awaitPassed(() -> assertThat(to).isNotEmptyDirectory());
     copier.abort(Duration.ofMinutes(1));
@@ -48,10 +51,11 @@ class TreeCopyTest {
     Files.writeString(from.resolve("good"), "new");
     Files.setLastModifiedTime(Files.writeString(to.resolve("good"), "old"), FileTime.fromMillis(0));
     // One item, so that one worker has both files.
-    List<AgentCall.Item> items =
-        List.of(new AgentCall.Item(0, List.of("./lost/speed", "./good"), ""));
-    AgentCall.Copy request =
-        new AgentCall.Copy("" + from, "" + to, items, true, false, AgentCall.Input.NONE);
+    List<StagingMessages.Item> items =
+        List.of(new StagingMessages.Item(0, List.of("./lost/speed", "./good"), ""));
+    StagingMessages.Copy request =
+        new StagingMessages.Copy(
+            "" + from, "" + to, items, true, false, StagingMessages.Input.NONE);
 
     assertThatThrownBy(() -> new TreeCopy(bytes -> {}).copy(request))
         .isInstanceOf(CommandException.class)
@@ -74,12 +78,12 @@ class TreeCopyTest {
     assumeThatThrownBy(() -> Files.readString(from.resolve("stable_secret")))
         .hasMessageContaining("Input/output error");
 
-    AgentCall.Tree tree =
-        new TreeCopy(bytes -> {}).list(new AgentCall.Source("" + from, "" + from, ""));
+    StagingMessages.Tree tree =
+        new TreeCopy(bytes -> {}).list(new StagingMessages.Source("" + from, "" + from, ""));
 
     assertThat(String.join("\n", tree.failures())).contains("stable_secret: Input/output error");
     assertThat(tree.files())
-        .flatExtracting(AgentCall.Item::names)
+        .flatExtracting(StagingMessages.Item::names)
         .contains("./mtu")
         .doesNotContain("./stable_secret");
   }
@@ -89,10 +93,11 @@ class TreeCopyTest {
     Path from = Path.of("/sys/class/net/lo/statistics");
     assumeThat(from).exists();
     TreeCopy copier = new TreeCopy(bytes -> {});
-    AgentCall.Tree tree = copier.list(AgentCall.Source.outside("" + from));
+    StagingMessages.Tree tree = copier.list(StagingMessages.Source.outside("" + from));
 
     copier.copy(
-        new AgentCall.Copy("" + from, "" + to, tree.files(), false, false, AgentCall.Input.NONE));
+        new StagingMessages.Copy(
+            "" + from, "" + to, tree.files(), false, false, StagingMessages.Input.NONE));
 
     assertThat(to.resolve("collisions")).content().startsWith("0\n");
   }

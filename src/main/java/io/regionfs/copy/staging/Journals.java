@@ -1,4 +1,4 @@
-package io.regionfs.jobs.agent;
+package io.regionfs.copy.staging;
 
 import static io.regionfs.base.model.DatabaseJournals.SUFFIXES;
 import static io.regionfs.base.model.DatabaseJournals.databaseOf;
@@ -11,7 +11,9 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Has a stage-out take a database and its journals as one. Names are as in {@link TreeCopy}. */
+/**
+ * Has a stage-out take a database and its journals as one. Names are as in {@link StagingMessages}.
+ */
 public final class Journals {
   private Journals() {}
 
@@ -41,15 +43,15 @@ public final class Journals {
   }
 
   /** Makes one item of each database and its journals, so that one worker copies them. */
-  public static List<AgentCall.Item> join(List<AgentCall.Item> items) {
+  public static List<StagingMessages.Item> join(List<StagingMessages.Item> items) {
     Set<String> databases =
         items.stream()
             .flatMap(item -> item.names().stream())
             .flatMap(name -> databaseOf(name).stream())
             .collect(Collectors.toSet());
-    List<AgentCall.Item> joined = new ArrayList<>();
+    List<StagingMessages.Item> joined = new ArrayList<>();
     Map<String, Integer> places = new HashMap<>();
-    for (AgentCall.Item item : items) {
+    for (StagingMessages.Item item : items) {
       List<String> keys =
           item.names().stream()
               .map(name -> databases.contains(name) ? name : databaseOf(name).orElse(name))
@@ -67,9 +69,9 @@ public final class Journals {
     return joined;
   }
 
-  private static AgentCall.Item join(AgentCall.Item one, AgentCall.Item other) {
+  private static StagingMessages.Item join(StagingMessages.Item one, StagingMessages.Item other) {
     List<String> names = new ArrayList<>(one.names());
     names.addAll(other.names());
-    return new AgentCall.Item(one.bytes() + other.bytes(), names, one.stamp());
+    return new StagingMessages.Item(one.bytes() + other.bytes(), names, one.stamp());
   }
 }

@@ -1,7 +1,8 @@
-package io.regionfs.jobs.agent;
+package io.regionfs.copy.staging;
 
 import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.SystemCallException;
+import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.archive.ArchivedFile;
 import io.regionfs.copy.archive.Attributes;
 import io.regionfs.copy.archive.CacheCopyRules;
@@ -9,8 +10,6 @@ import io.regionfs.copy.archive.DeepPath;
 import io.regionfs.copy.archive.DirectorySink;
 import io.regionfs.copy.archive.EffectiveAccess;
 import io.regionfs.copy.archive.RemovalList;
-import io.regionfs.copy.archive.copy.HardLinks;
-import io.regionfs.copy.archive.copy.SourceFile;
 import java.io.IOException;
 import java.util.List;
 import java.util.Set;
@@ -70,7 +69,7 @@ final class StageOutDirectories implements CopyWorker.Policy {
       DirectorySink.Place place = worker.target.place(name);
       return Attributes.applyExceptRights(directory, place.directory(), place.name());
     }
-    EffectiveAccess reach = worker.rights.reachIn(TreeCopy.parent(name));
+    EffectiveAccess reach = worker.rights.reachIn(ArchivePaths.parent(name));
     DirectorySink.Place place = worker.target.place(name);
     return worker.attributes.apply(directory, reach, place.directory(), place.name());
   }

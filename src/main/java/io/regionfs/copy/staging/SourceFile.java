@@ -1,4 +1,4 @@
-package io.regionfs.copy.archive.copy;
+package io.regionfs.copy.staging;
 
 import io.regionfs.base.posix.FileStat;
 import io.regionfs.base.posix.RawMemory;
@@ -16,7 +16,7 @@ import java.util.concurrent.atomic.AtomicLong;
  * A file of a directory as the source of a copy. Holes stay holes, and the ranges of a large file
  * are copied in parallel. The copy gets the size that the file had when it was opened.
  */
-public final class SourceFile implements ArchivedFile.Contents, AutoCloseable {
+final class SourceFile implements ArchivedFile.Contents, AutoCloseable {
   private static final int BUFFER_BYTES = 1 << 20;
   private static final int BLOCK = 4096;
   private static final ByteBuffer ZEROS = ByteBuffer.allocate(BLOCK);
@@ -34,7 +34,7 @@ public final class SourceFile implements ArchivedFile.Contents, AutoCloseable {
   private volatile boolean endsEarly;
 
   /** Counts the bytes that are read, in many threads. It ends the copy by throwing. */
-  public interface Meter {
+  interface Meter {
     void onRead(long bytes) throws InterruptedIOException;
   }
 
@@ -54,7 +54,7 @@ public final class SourceFile implements ArchivedFile.Contents, AutoCloseable {
    * @param name of the copy
    * @param path from the root. It differs from the name if a symlink is to be followed
    */
-  public static SourceFile open(int root, String name, String path, Meter meter)
+  static SourceFile open(int root, String name, String path, Meter meter)
       throws UnreadableException {
     try {
       return new SourceFile(name, SavedFile.openPortable(root, path), meter);
@@ -63,16 +63,16 @@ public final class SourceFile implements ArchivedFile.Contents, AutoCloseable {
     }
   }
 
-  public ArchivedFile described() {
+  ArchivedFile described() {
     return file.described();
   }
 
-  public FileStat stat() {
+  FileStat stat() {
     return file.stat();
   }
 
   /** Whether the copy may have bytes that the file never had at one moment. */
-  public boolean hasChanged() {
+  boolean hasChanged() {
     return described().isFile() && (endsEarly || file.change() != null);
   }
 

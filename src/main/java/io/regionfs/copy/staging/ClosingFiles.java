@@ -1,4 +1,4 @@
-package io.regionfs.jobs.agent;
+package io.regionfs.copy.staging;
 
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.copy.archive.MountAttributes;

@@ -1,4 +1,4 @@
-package io.regionfs.jobs.agent;
+package io.regionfs.copy.staging;
 
 import io.regionfs.base.model.DatabaseJournals;
 import io.regionfs.base.posix.AtSyscalls;
@@ -10,7 +10,7 @@ import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.archive.DeepPath;
 import io.regionfs.copy.archive.DirectorySink;
 import io.regionfs.copy.archive.Progress;
-import io.regionfs.daemon.admin.CommandException;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -20,9 +20,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The directory into which staging copies, with what a stage-out asks of the files that are there.
- * Names are as in {@link TreeCopy}. For one thread.
+ * Names are as in {@link StagingMessages}. For one thread.
  */
-final class TargetTree implements AutoCloseable {
+public final class TargetTree implements AutoCloseable {
   private static final int OWNER = 0700;
   private static final int PERMISSIONS = 07777;
 
@@ -31,7 +31,7 @@ final class TargetTree implements AutoCloseable {
   private final Progress progress = new Progress();
   private final DirectorySink sink;
 
-  TargetTree(String directory) throws SystemCallException {
+  public TargetTree(String directory) throws SystemCallException {
     this(directory, false);
   }
 
@@ -100,9 +100,9 @@ final class TargetTree implements AutoCloseable {
    *
    * @param names parents come first
    */
-  AgentCall.Prepared prepare(List<String> names, Runnable progress) {
-    AgentCall.Prepared done =
-        new AgentCall.Prepared(
+  public StagingMessages.Prepared prepare(List<String> names, Runnable progress) {
+    StagingMessages.Prepared done =
+        new StagingMessages.Prepared(
             new ArrayList<>(),
             new ArrayList<>(),
             new ArrayList<>(),
@@ -112,7 +112,7 @@ final class TargetTree implements AutoCloseable {
     Set<String> failed = new HashSet<>();
     for (String name : names) {
       try {
-        if (failed.contains(TreeCopy.parent(name))) {
+        if (failed.contains(ArchivePaths.parent(name))) {
           failed.add(name);
         } else {
           prepare(name, done);
@@ -126,11 +126,11 @@ final class TargetTree implements AutoCloseable {
     return done;
   }
 
-  private void prepare(String name, AgentCall.Prepared done) throws SystemCallException {
+  private void prepare(String name, StagingMessages.Prepared done) throws SystemCallException {
     FileStat found = find(name).orElse(null);
     if (found != null && found.isDirectory()) {
       if ((found.mode() & OWNER) != OWNER && trySetMode(name, found.mode() | OWNER)) {
-        done.unlocked().add(new AgentCall.Mode(name, found.mode()));
+        done.unlocked().add(new StagingMessages.Mode(name, found.mode()));
       }
       noteJournals(name, done);
       return;
@@ -152,7 +152,7 @@ final class TargetTree implements AutoCloseable {
     }
   }
 
-  private void noteJournals(String directory, AgentCall.Prepared done) {
+  private void noteJournals(String directory, StagingMessages.Prepared done) {
     try {
       entries(directory).stream()
           .filter(name -> DatabaseJournals.databaseOf(name).isPresent())
@@ -175,7 +175,7 @@ final class TargetTree implements AutoCloseable {
 
   /** Also from a directory that is read-only. */
   void remove(String name, boolean isDirectory) throws SystemCallException {
-    String parent = TreeCopy.parent(name);
+    String parent = ArchivePaths.parent(name);
     int mode = AtSyscalls.stat(place(name).directory(), "").mode();
     boolean unlocked = (mode & OWNER) != OWNER && trySetMode(parent, mode | OWNER);
     try {
@@ -196,11 +196,11 @@ final class TargetTree implements AutoCloseable {
   }
 
   /** Gives directories the modes that they had before {@link #prepare}, the deepest first. */
-  void restore(List<AgentCall.Mode> modes) {
+  public void restore(List<StagingMessages.Mode> modes) throws IOException {
     for (int i = modes.size() - 1; i >= 0; i--) {
-      AgentCall.Mode mode = modes.get(i);
+      StagingMessages.Mode mode = modes.get(i);
       if (isDirectory(mode.name()) && !trySetMode(mode.name(), mode.mode())) {
-        throw new CommandException("cannot make " + shown(mode.name()) + " read-only again");
+        throw new IOException("cannot make " + shown(mode.name()) + " read-only again");
       }
     }
   }

@@ -1,4 +1,4 @@
-package io.regionfs.jobs.agent;
+package io.regionfs.copy.staging;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.AtSyscalls;
@@ -22,17 +22,17 @@ import org.jspecify.annotations.Nullable;
 /**
  * Applies the rule of {@link EffectiveAccess} to staging. A mode alone does not keep it: the copy
  * may get another group, lose its ACL, or go into a directory that is more open. Names are as in
- * {@link TreeCopy}. For one thread.
+ * {@link StagingMessages}. For one thread.
  */
-final class TargetRights {
+public final class TargetRights {
 
-  private final AgentCall.Copy request;
+  private final StagingMessages.Copy request;
   private final TargetTree target;
 
   /** By directory. */
   private final Map<String, EffectiveAccess> reaches = new HashMap<>();
 
-  TargetRights(AgentCall.Copy request, TargetTree target) {
+  public TargetRights(StagingMessages.Copy request, TargetTree target) {
     this.request = request;
     this.target = target;
   }
@@ -53,7 +53,7 @@ final class TargetRights {
    * @param name its parents have had their turn
    * @return a remark for the user
    */
-  Optional<String> narrow(String name) {
+  public Optional<String> narrow(String name) {
     try {
       if (!target.isDirectory(name)
           || reachIn(name).equals(EffectiveAccess.EVERYBODY)
@@ -98,7 +98,7 @@ final class TargetRights {
    */
   void protect(String name, FileStat source, @Nullable FileStat replaced, int directory)
       throws SystemCallException {
-    EffectiveAccess reach = reachIn(TreeCopy.parent(name));
+    EffectiveAccess reach = reachIn(ArchivePaths.parent(name));
     boolean isFollowed = request.input().follows(name);
     boolean replaces = replaced != null && replaced.isFile() && !isStaged(name);
     if (source.type() == FileStat.SYMLINK
@@ -133,7 +133,7 @@ final class TargetRights {
   EffectiveAccess reachIn(String directory) throws SystemCallException {
     EffectiveAccess reach = reaches.get(directory);
     if (reach == null) {
-      reach = directory.equals(".") ? aboveTop() : reachIn(TreeCopy.parent(directory));
+      reach = directory.equals(".") ? aboveTop() : reachIn(ArchivePaths.parent(directory));
       FileStat found = target.find(directory).orElse(null);
       if (found != null) {
         if (!hasRightsOfSource(directory, found)) {
@@ -191,9 +191,9 @@ final class TargetRights {
     EffectiveAccess reach = EffectiveAccess.EVERYBODY;
     if (!request.input().mountPoint().isEmpty()) {
       String mount = MountLinks.realPath(RawNames.of(request.input().mountPoint()));
-      for (String at = TreeCopy.parent(real);
+      for (String at = ArchivePaths.parent(real);
           MountLinks.isAtOrBelow(at, mount) && !MountLinks.isAtOrBelow(other, at);
-          at = TreeCopy.parent(at)) {
+          at = ArchivePaths.parent(at)) {
         reach = reach.through(EffectiveAccess.ofSource(AtSyscalls.AT_FDCWD, at));
       }
     }

@@ -1,4 +1,4 @@
-package io.regionfs.jobs.agent;
+package io.regionfs.copy.staging;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.AtSyscalls;
@@ -12,7 +12,6 @@ import io.regionfs.copy.archive.Checksum;
 import io.regionfs.copy.archive.DeepPath;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
@@ -41,12 +40,6 @@ final class FileVersions implements AutoCloseable {
     this.buffer = RawMemory.allocate(BUFFER);
   }
 
-  /** Times beyond the range of RegionFS wrap around, which only makes them differ. */
-  static long modified(FileStat stat) {
-    Instant time = stat.modified();
-    return time.getEpochSecond() * 1_000_000_000L + time.getNano();
-  }
-
   boolean exists(String name) {
     try {
       return DeepPath.call(
@@ -61,7 +54,7 @@ final class FileVersions implements AutoCloseable {
     try (DeepPath at = DeepPath.of(top, name)) {
       FileStat stat = AtSyscalls.stat(at.directory(), at.path());
       return Optional.of(
-          new StagedInput.Version(modified(stat), digest(at.directory(), at.path(), stat)));
+          new StagedInput.Version(stat.modifiedNanos(), digest(at.directory(), at.path(), stat)));
     } catch (SystemCallException e) {
       return Optional.empty(); // it counts as changed, and its copy fails with the reason
     }
@@ -71,7 +64,7 @@ final class FileVersions implements AutoCloseable {
   boolean isUnchanged(String name, StagedInput.Version version) {
     try (DeepPath at = DeepPath.of(top, name)) {
       FileStat stat = AtSyscalls.stat(at.directory(), at.path());
-      return (stat.isDirectory() || modified(stat) == version.modified())
+      return (stat.isDirectory() || stat.modifiedNanos() == version.modified())
           && digest(at.directory(), at.path(), stat) == version.digest();
     } catch (SystemCallException e) {
       return false; // its copy fails with the reason

@@ -1,10 +1,11 @@
-package io.regionfs.jobs.agent;
+package io.regionfs.copy.staging;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
 import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
+import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.archive.CacheCopyRules;
 import io.regionfs.copy.archive.DeepPath;
 import io.regionfs.copy.archive.EvictionAttributes;
@@ -21,26 +22,26 @@ import java.util.Map;
  * The staged-in files that a job has removed, and that the target of its stage-out still has. One
  * is deleted there only if that is asked for, and if it is as it was staged in. For one request.
  */
-final class RemovedFiles {
-  private final AgentCall.Removal request;
+public final class RemovedFiles {
+  private final StagingMessages.Removal request;
   private final TargetTree target;
   private final Map<String, Boolean> evicting = new HashMap<>();
-  private final AgentCall.Removed done =
-      new AgentCall.Removed(new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
+  private final StagingMessages.Removed done =
+      new StagingMessages.Removed(new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
 
-  private RemovedFiles(AgentCall.Removal request, TargetTree target) {
+  private RemovedFiles(StagingMessages.Removal request, TargetTree target) {
     this.request = request;
     this.target = target;
   }
 
-  static AgentCall.Removed apply(AgentCall.Removal request, Runnable progress)
+  public static StagingMessages.Removed apply(StagingMessages.Removal request, Runnable progress)
       throws SystemCallException {
     try (TargetTree target = new TargetTree(request.to())) {
       return new RemovedFiles(request, target).apply(progress);
     }
   }
 
-  private AgentCall.Removed apply(Runnable progress) {
+  private StagingMessages.Removed apply(Runnable progress) {
     // The entries of a directory come before it.
     for (String name :
         request.versions().keySet().stream().sorted(Comparator.reverseOrder()).toList()) {
@@ -85,12 +86,12 @@ final class RemovedFiles {
 
   /** The stage-out has brought the target's list up to date. */
   private boolean isListThatACacheHasTaken(String name) {
-    return RemovalList.hasItsName(name) && isOfCache(TreeCopy.parent(name) + "/.");
+    return RemovalList.hasItsName(name) && isOfCache(ArchivePaths.parent(name) + "/.");
   }
 
   /** A directory that evicts removes files without the job. */
   private boolean mayBeEvicted(String name) throws SystemCallException {
-    String parent = TreeCopy.parent(name);
+    String parent = ArchivePaths.parent(name);
     Boolean known = evicting.get(parent);
     if (known == null) {
       Path directory = Path.of(request.from() + RawNames.shown(parent.substring(1)));

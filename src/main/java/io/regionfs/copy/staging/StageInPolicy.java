@@ -1,4 +1,4 @@
-package io.regionfs.jobs.agent;
+package io.regionfs.copy.staging;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.AtSyscalls;
@@ -6,9 +6,6 @@ import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.copy.archive.ArchivedFile;
 import io.regionfs.copy.archive.DirectorySink;
 import io.regionfs.copy.archive.EffectiveAccess;
-import io.regionfs.copy.archive.copy.HardLinks;
-import io.regionfs.copy.archive.copy.SourceFile;
-import io.regionfs.copy.archive.copy.UnreadableException;
 import java.io.IOException;
 import java.util.List;
 

@@ -1,4 +1,4 @@
-package io.regionfs.jobs.agent;
+package io.regionfs.copy.staging;
 
 import io.regionfs.base.model.DatabaseJournals;
 import io.regionfs.base.model.Errno;
@@ -7,6 +7,7 @@ import io.regionfs.base.posix.FileStat;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
+import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.archive.CacheCopyRules;
 import io.regionfs.copy.archive.DeepPath;
 import java.util.ArrayList;
@@ -27,13 +28,13 @@ import java.util.Optional;
  *   <tr><td>otherwise<td>the file or directory takes its place
  * </table>
  *
- * <p>Names are as in {@link TreeCopy}, and paths are {@link RawNames}. For one thread.
+ * <p>Names are as in {@link StagingMessages}, and paths are {@link RawNames}. For one thread.
  */
 final class MountLinks {
   /** In {@link #changes}, for a link that is followed. No link has this text. */
   static final String FOLLOWED = "";
 
-  private final AgentCall.Source source;
+  private final StagingMessages.Source source;
   private final String givenMount;
   private final String mount;
   private final String top;
@@ -44,7 +45,7 @@ final class MountLinks {
   private final Map<String, String> changes = new HashMap<>();
   private final List<String> remarks = new ArrayList<>();
 
-  MountLinks(AgentCall.Source source) throws SystemCallException {
+  MountLinks(StagingMessages.Source source) throws SystemCallException {
     this.source = source;
     this.givenMount = RawNames.of(source.mountPoint());
     this.mount = realPath(givenMount);
@@ -78,7 +79,8 @@ final class MountLinks {
         return decideInMount(name, real);
       }
       String next =
-          normalized(text.startsWith("/") ? text : realPath(TreeCopy.parent(path)) + "/" + text);
+          normalized(
+              text.startsWith("/") ? text : realPath(ArchivePaths.parent(path)) + "/" + text);
       if (isAtOrBelow(next, mount) || isAtOrBelow(next, givenMount)) {
         changes.put(name, real);
       }
@@ -96,10 +98,11 @@ final class MountLinks {
       remark(name, "leads into a cache, whose origin has the files");
       return Optional.empty();
     }
-    for (String above = real; !above.isEmpty(); above = TreeCopy.parent(above)) {
+    for (String above = real; !above.isEmpty(); above = ArchivePaths.parent(above)) {
       String copy = staged.get(above);
       if (copy != null) {
-        changes.put(name, relative(TreeCopy.parent(name), copy + real.substring(above.length())));
+        changes.put(
+            name, relative(ArchivePaths.parent(name), copy + real.substring(above.length())));
         return Optional.empty();
       }
     }
@@ -209,7 +212,7 @@ final class MountLinks {
   private static String relative(String directory, String name) {
     List<String> parts = new ArrayList<>();
     String common = directory;
-    for (; !isAtOrBelow(name, common); common = TreeCopy.parent(common)) {
+    for (; !isAtOrBelow(name, common); common = ArchivePaths.parent(common)) {
       parts.add("..");
     }
     if (name.length() > common.length()) {

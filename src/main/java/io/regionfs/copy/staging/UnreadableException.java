@@ -1,26 +1,26 @@
-package io.regionfs.copy.archive.copy;
+package io.regionfs.copy.staging;
 
 import io.regionfs.base.posix.SystemCallException;
 import java.io.IOException;
 
 /** The source of a copy has failed. All other failures are those of the sink. */
-public final class UnreadableException extends IOException {
+final class UnreadableException extends IOException {
   private static final long serialVersionUID = 1;
 
   private final String name;
   private final SystemCallException failure;
 
-  public UnreadableException(String name, SystemCallException failure) {
+  UnreadableException(String name, SystemCallException failure) {
     super(failure.getMessage(), failure);
     this.name = name;
     this.failure = failure;
   }
 
-  public String name() {
+  String name() {
     return name;
   }
 
-  public SystemCallException failure() {
+  SystemCallException failure() {
     return failure;
   }
 }

@@ -1,4 +1,4 @@
-package io.regionfs.jobs.agent;
+package io.regionfs.copy.staging;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.AtSyscalls;
@@ -7,9 +7,6 @@ import io.regionfs.base.posix.SameBytes;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.archive.PlacementTempDirectory;
-import io.regionfs.copy.archive.copy.HardLinks;
-import io.regionfs.copy.archive.copy.SourceFile;
-import io.regionfs.copy.archive.copy.UnreadableException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -26,9 +23,9 @@ import org.jspecify.annotations.Nullable;
  * and gets its name only when it is complete: the file there may be the only good one. A database
  * and its {@link Journals} get their names together.
  */
-final class UnfinishedCopies implements CopyWorker.Policy {
+final class StageOutPolicy implements CopyWorker.Policy {
   private final CopyWorker worker;
-  private final AgentCall.Input input;
+  private final StagingMessages.Input input;
   private final TargetTree target;
   private final Set<String> oldJournals;
 
@@ -38,7 +35,7 @@ final class UnfinishedCopies implements CopyWorker.Policy {
   /** Of the last file; the next one is mostly beside it. */
   private @Nullable PlacementTempDirectory temporary;
 
-  UnfinishedCopies(CopyWorker worker) {
+  StageOutPolicy(CopyWorker worker) {
     this.worker = worker;
     this.input = worker.request.input();
     this.target = worker.target;
@@ -70,14 +67,14 @@ final class UnfinishedCopies implements CopyWorker.Policy {
   }
 
   private PlacementTempDirectory temporaryBeside(String name) throws SystemCallException {
-    List<String> parent = ArchivePaths.of(TreeCopy.parent(name));
+    List<String> parent = ArchivePaths.of(ArchivePaths.parent(name));
     if (temporary != null && temporary.serves(parent, Map.of())) {
       return temporary;
     }
     close();
-    if (!target.isDirectory(TreeCopy.parent(name))) {
+    if (!target.isDirectory(ArchivePaths.parent(name))) {
       throw new SystemCallException(
-          Errno.ENOTDIR.code(), target.shown(TreeCopy.parent(name)) + " is no directory");
+          Errno.ENOTDIR.code(), target.shown(ArchivePaths.parent(name)) + " is no directory");
     }
     int directory = target.place(name).directory();
     PlacementTempDirectory made =

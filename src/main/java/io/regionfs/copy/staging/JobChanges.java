@@ -1,4 +1,4 @@
-package io.regionfs.jobs.agent;
+package io.regionfs.copy.staging;
 
 import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
@@ -21,21 +21,20 @@ import java.util.concurrent.atomic.AtomicLong;
  *
  * @param progress grows by the bytes that are read
  */
-record JobChanges(AtomicLong progress) {
+public record JobChanges(AtomicLong progress) {
 
   /** The versions of these files now. Hard links are read once. */
-  StagedInput record(AgentCall.Share share) throws IOException {
+  public StagedInput record(StagingMessages.Share share) throws IOException {
     Map<String, StagedInput.Version> all = new HashMap<>();
-    TreeCopy.inBatches(share.items(), items -> record(share.directory(), items))
-        .forEach(all::putAll);
+    Shares.inBatches(share.items(), items -> record(share.directory(), items)).forEach(all::putAll);
     return new StagedInput(share.directory(), all);
   }
 
-  private Map<String, StagedInput.Version> record(String directory, List<AgentCall.Item> items)
-      throws IOException {
+  private Map<String, StagedInput.Version> record(
+      String directory, List<StagingMessages.Item> items) throws IOException {
     Map<String, StagedInput.Version> found = new HashMap<>();
     try (FileVersions versions = new FileVersions(directory, progress)) {
-      for (AgentCall.Item item : items) {
+      for (StagingMessages.Item item : items) {
         // A name that has vanished during the stage-in has no version.
         List<String> names =
             item.names().size() == 1
@@ -51,22 +50,24 @@ record JobChanges(AtomicLong progress) {
   }
 
   /** Those of the request's items that have to be copied, in their order. */
-  AgentCall.Selected select(AgentCall.Copy request) throws IOException {
-    AgentCall.Selected all = new AgentCall.Selected(new ArrayList<>(), new ArrayList<>());
-    for (AgentCall.Selected part :
-        TreeCopy.inBatches(request.items(), items -> select(request, items))) {
+  public StagingMessages.Selected select(StagingMessages.Copy request) throws IOException {
+    StagingMessages.Selected all =
+        new StagingMessages.Selected(new ArrayList<>(), new ArrayList<>());
+    for (StagingMessages.Selected part :
+        Shares.inBatches(request.items(), items -> select(request, items))) {
       all.items().addAll(part.items());
       all.newer().addAll(part.newer());
     }
     return all;
   }
 
-  private AgentCall.Selected select(AgentCall.Copy request, List<AgentCall.Item> items)
-      throws IOException {
-    AgentCall.Selected selected = new AgentCall.Selected(new ArrayList<>(), new ArrayList<>());
+  private StagingMessages.Selected select(
+      StagingMessages.Copy request, List<StagingMessages.Item> items) throws IOException {
+    StagingMessages.Selected selected =
+        new StagingMessages.Selected(new ArrayList<>(), new ArrayList<>());
     try (TargetTree target = new TargetTree(request.to());
         FileVersions versions = new FileVersions(request.from(), progress)) {
-      for (AgentCall.Item item : items) {
+      for (StagingMessages.Item item : items) {
         if (!request.directories() && Journals.hasPair(item.names())) {
           selectDatabase(request, item, target, versions, selected);
           continue;
@@ -90,7 +91,7 @@ record JobChanges(AtomicLong progress) {
         }
         if (!names.isEmpty()) {
           names.addAll(links);
-          selected.items().add(new AgentCall.Item(item.bytes(), names, item.stamp()));
+          selected.items().add(new StagingMessages.Item(item.bytes(), names, item.stamp()));
         }
       }
     }
@@ -99,11 +100,11 @@ record JobChanges(AtomicLong progress) {
 
   /** A database and its journals are copied together, or not at all. */
   private static void selectDatabase(
-      AgentCall.Copy request,
-      AgentCall.Item item,
+      StagingMessages.Copy request,
+      StagingMessages.Item item,
       TargetTree target,
       FileVersions versions,
-      AgentCall.Selected selected) {
+      StagingMessages.Selected selected) {
     Map<String, StagedInput.Version> staged = request.input().versions();
     if (item.names().stream().anyMatch(name -> isChanged(request, name, versions))) {
       selected.items().add(item);
@@ -120,13 +121,14 @@ record JobChanges(AtomicLong progress) {
   }
 
   /** The version of a link says nothing about the file that takes its place. */
-  private static boolean isChanged(AgentCall.Copy request, String name, FileVersions versions) {
+  private static boolean isChanged(
+      StagingMessages.Copy request, String name, FileVersions versions) {
     StagedInput.Version staged = request.input().versions().get(name);
     return staged == null || request.input().follows(name) || !versions.isUnchanged(name, staged);
   }
 
   /** The version of a cache's directory does not show that the job has removed an origin's file. */
-  private static boolean hidesNames(AgentCall.Copy request, String name) {
+  private static boolean hidesNames(StagingMessages.Copy request, String name) {
     String path = RawNames.of(request.from()) + name.substring(1) + "/.";
     try {
       return request.directories()
@@ -139,7 +141,7 @@ record JobChanges(AtomicLong progress) {
 
   private static boolean isNewer(Optional<FileStat> found, StagedInput.Version staged) {
     return found
-        .filter(stat -> !stat.isDirectory() && FileVersions.modified(stat) > staged.modified())
+        .filter(stat -> !stat.isDirectory() && stat.modifiedNanos() > staged.modified())
         .isPresent();
   }
 }

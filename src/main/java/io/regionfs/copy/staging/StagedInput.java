@@ -1,9 +1,9 @@
-package io.regionfs.jobs.agent;
+package io.regionfs.copy.staging;
 
+import io.regionfs.base.model.JsonTuple;
 import io.regionfs.base.posix.FileStat;
 import io.regionfs.base.posix.RawNames;
 import io.regionfs.copy.archive.ArchivePaths;
-import io.regionfs.daemon.admin.Json;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -13,7 +13,7 @@ import java.util.stream.Stream;
  * changed. The hosts of the metadata replicas store it as JSON: components keep their names.
  *
  * @param directory the source, without symbolic links; empty: nothing was staged in
- * @param versions by name, as in {@link TreeCopy}
+ * @param versions by name, as in {@link StagingMessages}
  */
 public record StagedInput(String directory, Map<String, Version> versions) {
   public static final StagedInput NONE = new StagedInput("", Map.of());
@@ -24,13 +24,13 @@ public record StagedInput(String directory, Map<String, Version> versions) {
    * @param modified in nanoseconds since 1970
    * @param digest see {@link FileVersions}
    */
-  public record Version(long modified, long digest) implements Json.Tuple {
+  public record Version(long modified, long digest) implements JsonTuple {
     /** Of a file that was not staged in. */
     static final Version NONE = new Version(Long.MIN_VALUE, 0);
 
     /** Whether a file outside of the cluster is this version, as far as its time tells. */
     boolean has(FileStat file) {
-      return FileVersions.modified(file) == modified;
+      return file.modifiedNanos() == modified;
     }
   }
 
@@ -52,7 +52,7 @@ public record StagedInput(String directory, Map<String, Version> versions) {
   }
 
   /** The versions of the names that a later listing lacks. */
-  public Map<String, Version> missingIn(AgentCall.Tree tree) {
+  public Map<String, Version> missingIn(StagingMessages.Tree tree) {
     Map<String, Version> missing = new HashMap<>(versions);
     tree.files().forEach(item -> item.names().forEach(missing::remove));
     tree.directories().forEach(missing::remove);

@@ -1,10 +1,9 @@
-package io.regionfs.jobs.agent;
+package io.regionfs.copy.staging;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.copy.archive.Attributes;
-import io.regionfs.daemon.admin.CommandException;
 import java.util.List;
 import java.util.Objects;
 import java.util.Queue;
@@ -16,7 +15,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** What the workers of one request have to report. Thread-safe. */
-final class CopyNotes {
+public final class CopyNotes {
   private static final int MOST_NAMED = 100;
 
   /**
@@ -34,14 +33,14 @@ final class CopyNotes {
           Errno.ERANGE,
           Errno.ENOSPC);
 
-  private final AgentCall.Copy request;
+  private final StagingMessages.Copy request;
   private final AtomicReference<@Nullable String> failure = new AtomicReference<>();
   private final AtomicReference<String> warning = new AtomicReference<>("");
   private final Queue<String> remarks = new ConcurrentLinkedQueue<>();
   private final Queue<String> vanished = new ConcurrentLinkedQueue<>();
   private final Set<String> missing = new ConcurrentSkipListSet<>();
 
-  CopyNotes(AgentCall.Copy request) {
+  CopyNotes(StagingMessages.Copy request) {
     this.request = request;
   }
 
@@ -58,7 +57,7 @@ final class CopyNotes {
     failure.compareAndSet(null, text);
   }
 
-  boolean hasFailed() {
+  public boolean hasFailed() {
     return failure.get() != null;
   }
 
@@ -91,14 +90,13 @@ final class CopyNotes {
     }
   }
 
-  /**
-   * @throws CommandException after a failure
-   */
-  AgentCall.Copied reply() {
-    if (hasFailed()) {
-      throw new CommandException(failure.get() + notCopied());
-    }
-    return new AgentCall.Copied(
+  /** The first failure, and the files that are missing. Only if it {@link #hasFailed}. */
+  public String failure() {
+    return failure.get() + notCopied();
+  }
+
+  public StagingMessages.Copied reply() {
+    return new StagingMessages.Copied(
         Objects.requireNonNull(warning.get()), List.copyOf(remarks), List.copyOf(vanished));
   }
 

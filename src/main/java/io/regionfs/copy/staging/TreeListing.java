@@ -1,4 +1,4 @@
-package io.regionfs.jobs.agent;
+package io.regionfs.copy.staging;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.AtSyscalls;
@@ -11,7 +11,6 @@ import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.copy.archive.LostStores;
 import io.regionfs.copy.archive.MountAttributes;
 import io.regionfs.copy.archive.NameFinder;
-import io.regionfs.daemon.admin.CommandException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,17 +27,17 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Plans a stage-in or a stage-out from a walk of its source. It examines a directory's entries in
- * the order of its listing, as Lustre's stat-ahead needs. Names are as in {@link TreeCopy}. For one
- * listing.
+ * the order of its listing, as Lustre's stat-ahead needs. Names are as in {@link StagingMessages}.
+ * For one listing.
  */
-final class TreeListing implements NameFinder.Listener {
+public final class TreeListing implements NameFinder.Listener {
   /** What a call gets whose name another job has just removed or replaced. */
   private static final Set<Integer> VANISHED =
       Set.of(Errno.ENOENT.code(), Errno.ENOTDIR.code(), Errno.ELOOP.code(), Errno.ESTALE.code());
 
-  private final AgentCall.Source source;
+  private final StagingMessages.Source source;
   private final LongConsumer progress;
-  private final Map<String, AgentCall.Item> files = new LinkedHashMap<>();
+  private final Map<String, StagingMessages.Item> files = new LinkedHashMap<>();
   private final List<String> directories = new ArrayList<>();
   private final List<String> remarks = new ArrayList<>();
   private final List<String> failures = new ArrayList<>();
@@ -57,14 +56,14 @@ final class TreeListing implements NameFinder.Listener {
    */
   private record Link(String name, String root) {}
 
-  TreeListing(AgentCall.Source source, LongConsumer progress) {
+  public TreeListing(StagingMessages.Source source, LongConsumer progress) {
     this.source = source;
     this.progress = progress;
   }
 
-  AgentCall.Tree list() throws IOException {
+  public StagingMessages.Tree list() throws IOException {
     if (!Files.isDirectory(Path.of(source.directory()))) {
-      throw new CommandException("there is no directory " + source.directory());
+      throw new IOException("there is no directory " + source.directory());
     }
     top = AtSyscalls.openDirectory(RawNames.of(source.directory()));
     try {
@@ -74,7 +73,7 @@ final class TreeListing implements NameFinder.Listener {
       if (!withLostStores.isEmpty()) {
         failures.add(0, LostStores.text(RawNames.of(source.directory()), withLostStores));
       }
-      return new AgentCall.Tree(
+      return new StagingMessages.Tree(
           List.copyOf(files.values()), directories, failures, links, remarks, vanished);
     } finally {
       LibC.INSTANCE.close(top);
@@ -210,7 +209,7 @@ final class TreeListing implements NameFinder.Listener {
   }
 
   private static String stamp(FileStat stat) {
-    return stat.inode() + ":" + FileVersions.modified(stat) + ":" + stat.mode();
+    return stat.inode() + ":" + stat.modifiedNanos() + ":" + stat.mode();
   }
 
   /**
@@ -218,7 +217,7 @@ final class TreeListing implements NameFinder.Listener {
    */
   private void put(String key, String name, long bytes, String stamp) {
     files
-        .computeIfAbsent(key, any -> new AgentCall.Item(bytes, new ArrayList<>(1), stamp))
+        .computeIfAbsent(key, any -> new StagingMessages.Item(bytes, new ArrayList<>(1), stamp))
         .names()
         .add(name);
   }

@@ -1,4 +1,4 @@
-package io.regionfs.copy.archive.copy;
+package io.regionfs.copy.staging;
 
 import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
@@ -9,14 +9,13 @@ import java.util.HashMap;
 import java.util.Map;
 
 /** The finished copies of files that have several names. For one thread. */
-public final class HardLinks {
+final class HardLinks {
   private record Copy(String path, FileStat stat) {}
 
   private final Map<FileIdentity, Copy> bySource = new HashMap<>();
 
   /** The copy of a file has got its path, and is in this directory of the sink. */
-  public void onCopied(FileStat source, String path, int parent, String name)
-      throws SystemCallException {
+  void onCopied(FileStat source, String path, int parent, String name) throws SystemCallException {
     if (source.links() > 1) {
       bySource.put(FileIdentity.of(source), new Copy(path, AtSyscalls.stat(parent, name)));
     }
@@ -26,7 +25,7 @@ public final class HardLinks {
    * Gives an earlier copy of the file a further name. False if there is none, if another program
    * has replaced it, or if the sink refuses the link: this name then needs a copy of its own.
    */
-  public boolean tryLink(FileStat source, DirectorySink sink, int parent, String name)
+  boolean tryLink(FileStat source, DirectorySink sink, int parent, String name)
       throws SystemCallException {
     Copy earlier = bySource.get(FileIdentity.of(source));
     if (earlier == null) {

@@ -1,4 +1,4 @@
-package io.regionfs.jobs.agent;
+package io.regionfs.copy.staging;
 
 import io.regionfs.base.posix.FileStat;
 import io.regionfs.base.posix.SystemCallException;
@@ -6,20 +6,17 @@ import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.archive.ArchivedFile;
 import io.regionfs.copy.archive.Attributes;
 import io.regionfs.copy.archive.EffectiveAccess;
-import io.regionfs.copy.archive.copy.HardLinks;
-import io.regionfs.copy.archive.copy.SourceFile;
-import io.regionfs.copy.archive.copy.UnreadableException;
 import java.io.IOException;
 import java.util.List;
 
 /**
- * The state of one worker of a {@link TreeCopy}, and the step that all its policies share: one file
- * goes from the source to the sink. For one thread.
+ * The state of one worker of a {@link ParallelCopy}, and the step that all its policies share: one
+ * file goes from the source to the sink. For one thread.
  */
 final class CopyWorker implements AutoCloseable {
   static final String CHANGED = "it has changed while it was copied";
 
-  final AgentCall.Copy request;
+  final StagingMessages.Copy request;
   final CopyNotes notes;
   final TargetTree target;
   final TargetRights rights;
@@ -45,7 +42,7 @@ final class CopyWorker implements AutoCloseable {
   /**
    * @param source the directory; the caller closes it
    */
-  CopyWorker(AgentCall.Copy request, int source, SourceFile.Meter meter, CopyNotes notes)
+  CopyWorker(StagingMessages.Copy request, int source, SourceFile.Meter meter, CopyNotes notes)
       throws SystemCallException {
     this.request = request;
     this.source = source;

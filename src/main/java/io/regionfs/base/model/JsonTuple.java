@@ -1,0 +1,4 @@
+package io.regionfs.base.model;
+
+/** A record whose JSON is the array of its components. New components go to the end. */
+public interface JsonTuple {}
