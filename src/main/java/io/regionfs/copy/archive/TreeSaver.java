@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -50,6 +51,7 @@ public final class TreeSaver implements AutoCloseable {
   private static final int MOST_HIDDEN_BYTES = TarReader.MOST_HEADER_BYTES - (1 << 20);
   private static final int PARTS_AHEAD = 8;
   private static final long FINDER_CHECK_MILLIS = 100;
+  private static final long END_MILLIS = 2000;
 
   private final int root;
   private final NameFinder.Scope scope;
@@ -63,6 +65,9 @@ public final class TreeSaver implements AutoCloseable {
 
   /** Names of files with several names, which are in the archive. */
   private final Map<FileIdentity, String> linked = new HashMap<>();
+
+  /** The files that readers have opened, and that are not in the archive yet. By name. */
+  private final Map<String, SavedFile> open = new ConcurrentHashMap<>();
 
   private final StripedDirectories striped = new StripedDirectories();
 
@@ -172,7 +177,9 @@ public final class TreeSaver implements AutoCloseable {
     try {
       LostStores.Loss loss =
           expectsLostStores && file.stat().isFile() ? LostStores.of(file.descriptor()) : null;
-      return new Start(file, ByteBuffer.wrap(first(file)), version, loss);
+      Start start = new Start(file, ByteBuffer.wrap(first(file)), version, loss);
+      open.put(name, file);
+      return start;
     } catch (SystemCallException | RuntimeException e) {
       file.close();
       throw e;
@@ -210,24 +217,25 @@ public final class TreeSaver implements AutoCloseable {
           name, "it is missing: " + (isRefused ? LostStores.Loss.REFUSED.reason : reason(name, e)));
       return;
     }
-    try (SavedFile file = start.file) {
-      FileIdentity identity = FileIdentity.of(file.stat());
-      String earlier = linked.get(identity);
-      if (file.stat().type() == FileStat.SOCKET) {
-        progress.problem(name, SOCKET);
-      } else if (start.loss != null) {
-        progress.problem(name, "it is missing: " + start.loss.reason);
-      } else if (earlier == null) {
-        write(start, writer);
-        if (file.stat().links() > 1 && !file.stat().isDirectory()) {
-          linked.put(identity, name);
-        }
-      } else if (!earlier.isEmpty()) {
-        writer.begin(file.described().linkedTo(earlier));
-        writer.end();
-        progress.file(false);
+    SavedFile file = start.file;
+    FileIdentity identity = FileIdentity.of(file.stat());
+    String earlier = linked.get(identity);
+    if (file.stat().type() == FileStat.SOCKET) {
+      progress.problem(name, SOCKET);
+    } else if (start.loss != null) {
+      progress.problem(name, "it is missing: " + start.loss.reason);
+    } else if (earlier == null) {
+      write(start, writer);
+      if (file.stat().links() > 1 && !file.stat().isDirectory()) {
+        linked.put(identity, name);
       }
+    } else if (!earlier.isEmpty()) {
+      writer.begin(file.described().linkedTo(earlier));
+      writer.end();
+      progress.file(false);
     }
+    open.remove(name); // after a failure, readers may still use it
+    file.close();
   }
 
   private void write(Start read, TarWriter writer) throws IOException, InterruptedException {
@@ -359,10 +367,26 @@ public final class TreeSaver implements AutoCloseable {
     return new InterruptedIOException("interrupted");
   }
 
+  /** If a thread hangs in the directory, the descriptors are closed when it returns. */
   @Override
   public void close() {
     finder.interrupt();
     readers.shutdownNow();
+    try {
+      DaemonThreads.start(this::closeWhenUnused, "regionfs-save-end").join(END_MILLIS);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt(); // that thread goes on
+    }
+  }
+
+  private void closeWhenUnused() {
+    try {
+      finder.join();
+    } catch (InterruptedException e) {
+      throw new IllegalStateException("nobody interrupts this thread", e);
+    }
+    readers.close();
+    open.values().forEach(SavedFile::close);
     LibC.INSTANCE.close(root);
   }
 }

@@ -112,17 +112,13 @@ class CopyContractIT {
     mount("tmpfs", source);
     mount("tmpfs", disk);
     Files.createDirectory(copy);
-    int root = AtSyscalls.openDirectory("" + source);
-    boolean lacksXattrs = AtSyscalls.lacksXattr(root, "user.any");
-    LibC.INSTANCE.close(root);
-    assumeThat(lacksXattrs).as("a tmpfs without extended attributes").isFalse();
     SeededTree.make(source, seed, 2);
   }
 
   @AfterEach
   void unmount() throws Exception {
     for (Path mount : mounts.reversed()) {
-      run("umount", "--lazy", "" + mount);
+      run("umount", "" + mount); // it fails if a copy has left a descriptor open
     }
   }
 
@@ -257,7 +253,11 @@ class CopyContractIT {
     Files.createLink(from.resolve("plain/link"), file);
     byte[] acl = AclText.parse("user::rw-,user:77:rw-,group::---,mask::rw-,other::r--");
     AtSyscalls.setXattr(AtSyscalls.AT_FDCWD, "" + file, "system.posix_acl_access", acl);
-    AtSyscalls.setXattr(AtSyscalls.AT_FDCWD, "" + file, "user.note", new byte[1]);
+    int directory = AtSyscalls.openDirectory("" + from);
+    if (!AtSyscalls.lacksXattr(directory, "user.note")) {
+      AtSyscalls.setXattr(directory, "file", "user.note", new byte[1]);
+    }
+    LibC.INSTANCE.close(directory);
     mount("ramfs", copy.resolve("plain"));
 
     Route.STAGE_OUT.copy(from, copy);

@@ -116,7 +116,10 @@ final class SeededTree {
       String acl = "user::rwx,group::r-x,group:88:rwx,mask::rwx,other::r-x";
       AtSyscalls.setXattr(parent, name, PosixAcl.DEFAULT, AclText.parse(acl));
     }
-    if ((stat.isFile() || stat.isDirectory()) && names.nextBoolean()) {
+    // A tmpfs has them since Linux 6.6.
+    if ((stat.isFile() || stat.isDirectory())
+        && names.nextBoolean()
+        && !AtSyscalls.lacksXattr(root, "user.any")) {
       AtSyscalls.setXattr(parent, name, "user.odd=\u00ff%", new byte[] {0, -1, (byte) version});
     }
     long seconds = version * 1_000_000L + names.nextInt(1000);
