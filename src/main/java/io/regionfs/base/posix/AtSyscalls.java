@@ -30,6 +30,10 @@ public final class AtSyscalls {
   private static final int AT_EACCESS = 0x200;
   private static final int STATX_BASIC_STATS = 0x7ff;
   private static final int AT_STATX_FORCE_SYNC = 0x2000;
+
+  /** The kernel's internal form of EOPNOTSUPP, which some network filesystems return. */
+  private static final int ENOTSUPP = 524;
+
   private static final int LISTED_BYTES = 64 << 10;
   private static final int USUAL_XATTR_BYTES = 2 << 10;
   private static final int MOST_XATTR_BYTES = 64 << 10;
@@ -111,6 +115,11 @@ public final class AtSyscalls {
 
   private static SystemCallException failure(int errno) {
     return new SystemCallException(errno, CALLS.strerror(errno));
+  }
+
+  /** Whether the error says that the filesystem lacks the call. */
+  public static boolean isUnsupported(int errno) {
+    return errno == Errno.EOPNOTSUPP.code() || errno == Errno.ENOSYS.code() || errno == ENOTSUPP;
   }
 
   public static long checked(long result) throws SystemCallException {
@@ -359,7 +368,7 @@ public final class AtSyscalls {
     }
     if (length < 0) {
       int errno = LibC.errno();
-      if (errno == Errno.ENODATA.code() || errno == Errno.EOPNOTSUPP.code()) {
+      if (errno == Errno.ENODATA.code() || isUnsupported(errno)) {
         return null;
       }
       throw failure(errno);
@@ -377,7 +386,7 @@ public final class AtSyscalls {
       throws SystemCallException {
     if (CALLS.lremovexattr(whole(directory, path), bytes(name)) < 0) {
       int errno = LibC.errno();
-      if (errno != Errno.ENODATA.code() && errno != Errno.EOPNOTSUPP.code()) {
+      if (errno != Errno.ENODATA.code() && !isUnsupported(errno)) {
         throw failure(errno);
       }
     }

@@ -8,9 +8,11 @@ import io.regionfs.base.posix.PosixAcl;
 import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import java.nio.charset.StandardCharsets;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -135,10 +137,10 @@ public final class Attributes {
   }
 
   private static void setTimes(ArchivedFile file, int parent, String name, List<Failure> failures) {
+    // Many FUSE filesystems silently ignore a call that sets only one of the times.
+    Instant accessed = Objects.requireNonNullElseGet(file.accessed(), Instant::now);
     attempt(
-        "its time",
-        failures,
-        () -> AtSyscalls.setTimes(parent, name, file.accessed(), file.modified()));
+        "its time", failures, () -> AtSyscalls.setTimes(parent, name, accessed, file.modified()));
   }
 
   /**

@@ -30,12 +30,21 @@ public record PlacementTempDirectory(
       throws SystemCallException {
     int parent = AtSyscalls.open(directory, ".", FLAGS, 0);
     try {
-      AtSyscalls.makeDirectory(parent, name, 0700);
-      int descriptor = AtSyscalls.open(parent, name, FLAGS, 0);
+      int descriptor = makeAndOpen(parent, name);
       List<Attributes.Failure> failures = Attributes.place(placement, parent, name);
       return new PlacementTempDirectory(names, placement, parent, name, descriptor, failures);
     } catch (SystemCallException e) {
       LibC.INSTANCE.close(parent);
+      throw e;
+    }
+  }
+
+  private static int makeAndOpen(int parent, String name) throws SystemCallException {
+    AtSyscalls.makeDirectory(parent, name, 0700);
+    try {
+      return AtSyscalls.open(parent, name, FLAGS, 0);
+    } catch (SystemCallException e) {
+      AtSyscalls.remove(parent, name, true);
       throw e;
     }
   }

@@ -28,10 +28,16 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
   static final String CHANGED = "it was changed while it was saved";
 
   private static final int PERMISSIONS = 07777;
+  private static final List<String> ACLS = List.of(PosixAcl.ACCESS, PosixAcl.DEFAULT);
   private static final int FLAGS = LibC.O_RDONLY | LibC.O_NONBLOCK | AtSyscalls.O_NOFOLLOW;
 
   /** Smaller files are not worth the question whether they can be read directly. */
   private static final long DIRECT_BYTES = 256 << 10;
+
+  /** Decides whether a file is copied without the attributes that cannot be read. */
+  public interface XattrFailures {
+    void onFailure(SystemCallException failure) throws SystemCallException;
+  }
 
   /** Opens and describes a file. The caller closes the result. */
   public static SavedFile open(int root, String name) throws SystemCallException {
@@ -43,7 +49,7 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
    */
   public static SavedFile open(int root, String name, boolean opens) throws SystemCallException {
     try (DeepPath at = DeepPath.of(root, name)) {
-      return open(at, name, opens, false);
+      return open(at, name, opens, null);
     }
   }
 
@@ -51,14 +57,22 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
    * As {@link #open(int, String)}, for a copy into a cluster or out of it. Of the extended
    * attributes it has only ACLs and {@code user.*}, without those that describe a file's place in
    * one cluster. It has no access time.
+   *
+   * @param unreadable gets the failures to read {@code user.*}, and may throw them. An unreadable
+   *     ACL always fails, because the mode alone may admit further users
    */
-  public static SavedFile openPortable(int root, String name) throws SystemCallException {
+  public static SavedFile openPortable(int root, String name, XattrFailures unreadable)
+      throws SystemCallException {
     try (DeepPath at = DeepPath.of(root, name)) {
-      return open(at, name, true, true);
+      return open(at, name, true, unreadable);
     }
   }
 
-  private static SavedFile open(DeepPath at, String name, boolean opens, boolean portable)
+  /**
+   * @param portable null unless for {@link #openPortable}
+   */
+  private static SavedFile open(
+      DeepPath at, String name, boolean opens, @Nullable XattrFailures portable)
       throws SystemCallException {
     FileStat stat = AtSyscalls.stat(at.directory(), at.path());
     if (!stat.isFile() || !opens) {
@@ -106,7 +120,11 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
   }
 
   private static ArchivedFile describe(
-      DeepPath at, String name, FileStat stat, List<DataExtent> extents, boolean portable)
+      DeepPath at,
+      String name,
+      FileStat stat,
+      List<DataExtent> extents,
+      @Nullable XattrFailures portable)
       throws SystemCallException {
     return new ArchivedFile(
         name,
@@ -120,33 +138,35 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
         null,
         stat.isFile() ? stat.size() : 0,
         extents,
-        portable ? null : stat.accessed(),
+        portable != null ? null : stat.accessed(),
         stat.modified(),
-        portable
-            ? listedXattrs(at.directory(), at.path(), true)
+        portable != null
+            ? portableXattrs(at.directory(), at.path(), portable)
             : xattrs(at.directory(), at.path(), stat),
-        stat.isFile() && !portable
+        stat.isFile() && portable == null
             ? PlacementAttributes.stripesOf(at.directory(), at.path())
             : null);
   }
 
-  private static boolean isPortable(String attribute) {
-    return attribute.startsWith("user.")
-        ? !attribute.startsWith(PlacementAttributes.PREFIX)
-        : attribute.equals(PosixAcl.ACCESS) || attribute.equals(PosixAcl.DEFAULT);
-  }
-
-  private static Map<String, byte[]> listedXattrs(int root, String name, boolean portable)
+  private static Map<String, byte[]> portableXattrs(int root, String name, XattrFailures unreadable)
       throws SystemCallException {
+    List<String> listed;
+    try {
+      listed = AtSyscalls.xattrNames(root, name);
+    } catch (SystemCallException e) {
+      unreadable.onFailure(e);
+      listed = ACLS;
+    }
     Map<String, byte[]> xattrs = new TreeMap<>();
-    for (String attribute : AtSyscalls.xattrNames(root, name)) {
-      byte[] value =
-          portable && !isPortable(attribute) ? null : AtSyscalls.xattr(root, name, attribute);
-      if (value != null) {
-        switch (attribute) {
-          case PosixAcl.ACCESS -> xattrs.put(ArchivedXattrs.ACCESS_ACL, acl(value));
-          case PosixAcl.DEFAULT -> xattrs.put(ArchivedXattrs.DEFAULT_ACL, acl(value));
-          default -> xattrs.put(attribute, value);
+    for (String attribute : listed) {
+      if (ACLS.contains(attribute)) {
+        addXattr(root, name, attribute, xattrs);
+      } else if (attribute.startsWith("user.")
+          && !attribute.startsWith(PlacementAttributes.PREFIX)) {
+        try {
+          addXattr(root, name, attribute, xattrs);
+        } catch (SystemCallException e) {
+          unreadable.onFailure(e);
         }
       }
     }
@@ -155,19 +175,29 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
 
   private static Map<String, byte[]> xattrs(int root, String name, FileStat stat)
       throws SystemCallException {
-    Map<String, byte[]> xattrs = listedXattrs(root, name, false);
-    List<String> unlisted = new ArrayList<>(PlacementAttributes.of(stat));
-    unlisted.addAll(EvictionAttributes.of(stat));
-    for (String attribute : unlisted) {
-      byte[] value = AtSyscalls.xattr(root, name, attribute);
-      if (value != null) {
-        xattrs.put(attribute, value);
-      }
+    List<String> attributes = new ArrayList<>(AtSyscalls.xattrNames(root, name));
+    attributes.addAll(PlacementAttributes.of(stat)); // these are not listed
+    attributes.addAll(EvictionAttributes.of(stat));
+    Map<String, byte[]> xattrs = new TreeMap<>();
+    for (String attribute : attributes) {
+      addXattr(root, name, attribute, xattrs);
     }
     if (stat.isDirectory()) {
       CacheCopyRules.addHiddenNames(root, name, xattrs);
     }
     return xattrs;
+  }
+
+  private static void addXattr(int root, String name, String attribute, Map<String, byte[]> xattrs)
+      throws SystemCallException {
+    byte[] value = AtSyscalls.xattr(root, name, attribute);
+    if (value != null) {
+      switch (attribute) {
+        case PosixAcl.ACCESS -> xattrs.put(ArchivedXattrs.ACCESS_ACL, acl(value));
+        case PosixAcl.DEFAULT -> xattrs.put(ArchivedXattrs.DEFAULT_ACL, acl(value));
+        default -> xattrs.put(attribute, value);
+      }
+    }
   }
 
   private static byte[] acl(byte[] value) {

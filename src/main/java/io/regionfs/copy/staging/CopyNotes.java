@@ -1,6 +1,7 @@
 package io.regionfs.copy.staging;
 
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.copy.archive.Attributes;
@@ -23,15 +24,7 @@ public final class CopyNotes {
    * file is another user's.
    */
   private static final Set<Errno> REFUSALS =
-      Set.of(
-          Errno.EPERM,
-          Errno.EACCES,
-          Errno.EOPNOTSUPP,
-          Errno.EINVAL,
-          Errno.ENOSYS,
-          Errno.E2BIG,
-          Errno.ERANGE,
-          Errno.ENOSPC);
+      Set.of(Errno.EPERM, Errno.EACCES, Errno.EINVAL, Errno.E2BIG, Errno.ERANGE, Errno.ENOSPC);
 
   private final StagingMessages.Copy request;
   private final AtomicReference<@Nullable String> failure = new AtomicReference<>();
@@ -45,7 +38,8 @@ public final class CopyNotes {
   }
 
   static boolean isRefusal(int errno) {
-    return REFUSALS.stream().anyMatch(refusal -> refusal.code() == errno);
+    return AtSyscalls.isUnsupported(errno)
+        || REFUSALS.stream().anyMatch(refusal -> refusal.code() == errno);
   }
 
   static String shown(String directory, String name) {
@@ -79,14 +73,28 @@ public final class CopyNotes {
     missing.addAll(names);
   }
 
-  /** Warns of the attributes that the target has refused, and throws any other failure. */
+  /** Warns if the source refuses to show an extended attribute, and throws any other failure. */
+  void onUnreadableXattr(String name, SystemCallException failure) throws SystemCallException {
+    if (!isRefusal(failure.errno())) {
+      throw failure;
+    }
+    warn(shown(request.from(), name) + ": cannot read its attributes: " + failure.getMessage());
+  }
+
+  /**
+   * Warns of the attributes that the target has refused, and throws if another attempt may succeed.
+   * Any other failure fails the request, but the copy stays, because it has all its bytes.
+   */
   void onAttributes(String name, List<Attributes.Failure> failures) throws SystemCallException {
     for (Attributes.Failure one : failures) {
       String text = "cannot set " + one.what() + ": " + one.reason();
-      if (!isRefusal(one.errno())) {
+      if (one.errno() == Errno.ESTALE.code() || one.errno() == Errno.EINTR.code()) {
         throw new SystemCallException(one.errno(), text);
+      } else if (isRefusal(one.errno())) {
+        warn(shown(request.to(), name) + ": " + text);
+      } else {
+        fail("cannot write " + shown(request.to(), name) + ": " + text);
       }
-      warn(shown(request.to(), name) + ": " + text);
     }
   }
 

@@ -57,7 +57,7 @@ final class CopyWorker implements AutoCloseable {
     try {
       boolean follows = request.input().follows(name);
       String path = follows ? MountLinks.realPath(rights.source(name)) : name;
-      return SourceFile.open(source, name, path, meter);
+      return SourceFile.open(source, name, path, meter, e -> notes.onUnreadableXattr(name, e));
     } catch (SystemCallException e) {
       throw new UnreadableException(name, e);
     }
@@ -91,6 +91,6 @@ final class CopyWorker implements AutoCloseable {
   @Override
   public void close() {
     target.close();
-    target.leftovers().forEach(notes::warn);
+    target.leftovers().forEach(notes::remark);
   }
 }

@@ -1,5 +1,6 @@
 package io.regionfs.copy.staging;
 
+import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
 import io.regionfs.base.posix.SystemCallException;
@@ -34,6 +35,9 @@ final class HardLinks {
     try {
       sink.link(earlier.path, parent, name);
     } catch (SystemCallException e) {
+      if (e.errno() == Errno.ESTALE.code() || e.errno() == Errno.EINTR.code()) {
+        throw e;
+      }
       return false; // filesystems without hard links give many different errors
     }
     // Not all filesystems have lasting inode numbers.

@@ -80,10 +80,11 @@ public record JobChanges(AtomicLong progress) {
             names.add(name);
           } else if (request.input().isTarget()) {
             // A new hard link needs its file in the same item.
-            if (item.names().size() > 1 && target.find(name).filter(staged::has).isPresent()) {
+            if (item.names().size() > 1
+                && target.findIfReadable(name).filter(staged::has).isPresent()) {
               links.add(name);
             }
-          } else if (!request.directories() && isNewer(target.find(name), staged)) {
+          } else if (!request.directories() && isNewer(target.findIfReadable(name), staged)) {
             selected.newer().add(name);
           } else {
             names.add(name);
@@ -111,7 +112,8 @@ public record JobChanges(AtomicLong progress) {
     } else if (!request.input().isTarget()) {
       List<String> newer =
           item.names().stream()
-              .filter(name -> isNewer(target.find(name), Objects.requireNonNull(staged.get(name))))
+              .filter(name ->
+                  isNewer(target.findIfReadable(name), Objects.requireNonNull(staged.get(name))))
               .toList();
       selected.newer().addAll(newer);
       if (newer.isEmpty()) {

@@ -5,6 +5,7 @@ import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
+import io.regionfs.base.threads.Backoff;
 import io.regionfs.copy.archive.MountAttributes;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -14,6 +15,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongConsumer;
 import java.util.stream.Stream;
 
@@ -25,7 +27,8 @@ public final class ParallelCopy {
   /** It bounds the room that unfinished copies take, and the streams that a disk has to serve. */
   private static final int MOST_LARGE_FILES = 4;
 
-  private static final int ATTEMPTS = 4;
+  private static final int ATTEMPTS = 6;
+  private static final Backoff PAUSES = Backoff.ofMillis(10, 200);
 
   /**
    * Network filesystems answer ESTALE while other hosts change the same directory. The others come
@@ -80,7 +83,9 @@ public final class ParallelCopy {
    * Its directories must have been {@linkplain TargetTree#prepare prepared}.
    */
   public CopyNotes copy(StagingMessages.Copy request) throws IOException {
-    PolicyFactory policy = request.lastCopy() ? StageOutPolicy::new : StageInPolicy::new;
+    Set<String> journals = Set.copyOf(request.input().journals());
+    PolicyFactory policy =
+        request.lastCopy() ? worker -> new StageOutPolicy(worker, journals) : StageInPolicy::new;
     return run(request, policy, new CopyNotes(request));
   }
 
@@ -141,14 +146,14 @@ public final class ParallelCopy {
           attempts = 0;
         }
       } catch (UnreadableException e) {
-        if (!TRANSIENT.contains(e.failure().errno()) || ++attempts == ATTEMPTS) {
+        if (!isRetried(e.failure(), ++attempts, notes)) {
           String reason = MountAttributes.reason(source, e.name(), e.failure());
           notes.fail("cannot read " + CopyNotes.shown(request.from(), e.name()) + ": " + reason);
           giveUp(request, left.removeFirst(), notes);
           attempts = 0;
         }
       } catch (SystemCallException e) {
-        if (!TRANSIENT.contains(e.errno()) || ++attempts == ATTEMPTS) {
+        if (!isRetried(e, ++attempts, notes)) {
           String name = CopyNotes.shown(request.to(), left.getFirst().names.getFirst());
           notes.fail("cannot write " + name + ": " + e.getMessage());
           giveUp(request, left.removeFirst(), notes);
@@ -157,6 +162,15 @@ public final class ParallelCopy {
       }
     }
     return notes;
+  }
+
+  /** Pauses only until a file has failed for good, or a stale target would take hours. */
+  private static boolean isRetried(SystemCallException failure, int attempts, CopyNotes notes) {
+    boolean isRetried = TRANSIENT.contains(failure.errno()) && attempts < ATTEMPTS;
+    if (isRetried && !notes.hasFailed()) {
+      LockSupport.parkNanos(PAUSES.pause(attempts).toNanos());
+    }
+    return isRetried;
   }
 
   private static void giveUp(StagingMessages.Copy request, Task task, CopyNotes notes) {

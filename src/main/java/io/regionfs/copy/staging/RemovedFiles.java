@@ -45,7 +45,7 @@ public final class RemovedFiles {
     // The entries of a directory come before it.
     for (String name :
         request.versions().keySet().stream().sorted(Comparator.reverseOrder()).toList()) {
-      target.find(name).ifPresent(found -> apply(name, found));
+      target.findIfReadable(name).ifPresent(found -> apply(name, found));
       progress.run();
     }
     return done;

@@ -54,10 +54,11 @@ final class SourceFile implements ArchivedFile.Contents, AutoCloseable {
    * @param name of the copy
    * @param path from the root. It differs from the name if a symlink is to be followed
    */
-  static SourceFile open(int root, String name, String path, Meter meter)
+  static SourceFile open(
+      int root, String name, String path, Meter meter, SavedFile.XattrFailures unreadable)
       throws UnreadableException {
     try {
-      return new SourceFile(name, SavedFile.openPortable(root, path), meter);
+      return new SourceFile(name, SavedFile.openPortable(root, path, unreadable), meter);
     } catch (SystemCallException e) {
       throw new UnreadableException(name, e);
     }

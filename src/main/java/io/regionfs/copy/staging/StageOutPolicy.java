@@ -8,6 +8,7 @@ import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.archive.PlacementTempDirectory;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -35,11 +36,14 @@ final class StageOutPolicy implements CopyWorker.Policy {
   /** Of the last file; the next one is mostly beside it. */
   private @Nullable PlacementTempDirectory temporary;
 
-  StageOutPolicy(CopyWorker worker) {
+  /**
+   * @param oldJournals those that the target has
+   */
+  StageOutPolicy(CopyWorker worker, Set<String> oldJournals) {
     this.worker = worker;
     this.input = worker.request.input();
     this.target = worker.target;
-    this.oldJournals = Set.copyOf(input.journals());
+    this.oldJournals = oldJournals;
   }
 
   @Override
@@ -109,13 +113,17 @@ final class StageOutPolicy implements CopyWorker.Policy {
       FileStat source = Objects.requireNonNull(sources.get(file));
       worker.rights.protect(file, source, there.get(file), temporary().descriptor());
     }
-    List<String> old = new ArrayList<>(Journals.of(name, oldJournals));
-    old.removeIf(journal -> target.find(journal).filter(FileStat::isFile).isEmpty());
-    boolean keeps = isOtherVersion(name, there.get(name));
+    List<String> old = new ArrayList<>();
+    for (String journal : Journals.of(name, oldJournals)) {
+      if (target.find(journal).filter(FileStat::isFile).isPresent()) {
+        old.add(journal);
+      }
+    }
+    boolean keeps = isOtherVersion(name, there.get(name), sources);
     for (String journal : old) {
       keeps |=
           files.contains(journal)
-              ? isOtherVersion(journal, there.get(journal))
+              ? isOtherVersion(journal, there.get(journal), sources)
               : target.find(journal).filter(stat -> isAsStaged(journal, stat)).isEmpty();
     }
     if (keeps && there.containsKey(name)) {
@@ -172,12 +180,16 @@ final class StageOutPolicy implements CopyWorker.Policy {
   }
 
   /** Whether the target's file is newer than its replacement, or was edited after the stage-in. */
-  private boolean isOtherVersion(String name, @Nullable FileStat old) throws SystemCallException {
+  private boolean isOtherVersion(String name, @Nullable FileStat old, Map<String, FileStat> sources)
+      throws SystemCallException {
     if (old == null || isAsStaged(name, old)) {
       return false;
     }
     FileStat copy = AtSyscalls.stat(temporary().descriptor(), ArchivePaths.last(name));
-    int order = old.modified().compareTo(copy.modified());
+    // A coarse target has rounded the copy's time down. One that refuses times has dated it now.
+    Instant written = Objects.requireNonNull(sources.get(name)).modified();
+    int order =
+        old.modified().compareTo(written.isBefore(copy.modified()) ? written : copy.modified());
     return order != 0
         && (order > 0 || input.isTarget())
         && (old.type() != copy.type() || !hasContentsOfCopy(ArchivePaths.last(name), copy));

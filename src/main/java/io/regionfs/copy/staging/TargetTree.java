@@ -1,6 +1,7 @@
 package io.regionfs.copy.staging;
 
 import io.regionfs.base.model.DatabaseJournals;
+import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
 import io.regionfs.base.posix.LibC;
@@ -82,15 +83,27 @@ public final class TargetTree implements AutoCloseable {
   }
 
   /** Empty also if one of its parents is no directory. */
-  Optional<FileStat> find(String name) {
+  Optional<FileStat> find(String name) throws SystemCallException {
     try {
       return Optional.of(call(name, (directory, last) -> AtSyscalls.stat(directory, last, true)));
     } catch (SystemCallException e) {
-      return Optional.empty(); // if it is not just missing, writing it fails with the reason
+      if (e.errno() != Errno.ENOENT.code() && e.errno() != Errno.ENOTDIR.code()) {
+        throw e;
+      }
+      return Optional.empty();
     }
   }
 
-  boolean isDirectory(String name) {
+  /** Empty after any failure. No file may be replaced on the strength of that answer. */
+  Optional<FileStat> findIfReadable(String name) {
+    try {
+      return find(name);
+    } catch (SystemCallException e) {
+      return Optional.empty();
+    }
+  }
+
+  boolean isDirectory(String name) throws SystemCallException {
     return find(name).filter(FileStat::isDirectory).isPresent();
   }
 
@@ -158,7 +171,10 @@ public final class TargetTree implements AutoCloseable {
           .filter(name -> DatabaseJournals.databaseOf(name).isPresent())
           .forEach(done.journals()::add);
     } catch (SystemCallException e) {
-      return; // a drop box, in which this user keeps no database
+      if (e.errno()
+          != Errno.EACCES.code()) { // else a drop box, in which this user keeps no database
+        done.failures().add("cannot list " + shown(directory) + ": " + e.getMessage());
+      }
     }
   }
 
@@ -228,10 +244,14 @@ public final class TargetTree implements AutoCloseable {
   }
 
   /** The first numbered name that is free with each of these suffixes. */
-  String backupName(String name, List<String> suffixes) {
+  String backupName(String name, List<String> suffixes) throws SystemCallException {
     for (int number = 1; ; number++) {
       String backup = name + ".~" + number + "~";
-      if (suffixes.stream().allMatch(suffix -> find(backup + suffix).isEmpty())) {
+      boolean isFree = true;
+      for (String suffix : suffixes) {
+        isFree &= find(backup + suffix).isEmpty();
+      }
+      if (isFree) {
         return backup;
       }
     }
