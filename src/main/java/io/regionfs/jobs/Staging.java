@@ -4,6 +4,7 @@ import io.regionfs.base.model.CountFormat;
 import io.regionfs.base.model.SizeFormat;
 import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.mounts.MountTable;
+import io.regionfs.copy.archive.ArchivePaths;
 import io.regionfs.copy.staging.Shares;
 import io.regionfs.copy.staging.StagedInput;
 import io.regionfs.copy.staging.StagingMessages;
@@ -57,7 +58,7 @@ public record Staging(Agents agents, Path outside, List<String> hosts) {
       if (!Files.isDirectory(target)) {
         Files.createDirectories(target);
       }
-      Path marker = Files.createTempDirectory(target, ".regionfs-up-");
+      Path marker = Files.createTempDirectory(target, ArchivePaths.STAGE_OUT_PREFIX);
       try {
         return checked(new Staging(agents, target, sharing(marker, agents, hosts)), "--stage-out");
       } finally {

@@ -9,6 +9,9 @@ import java.util.stream.Stream;
 
 /** Splits the name of a file in an archive into the names of directories and its own. */
 public final class ArchivePaths {
+  /** Begins the temporary names of a stage-out. */
+  public static final String STAGE_OUT_PREFIX = ".regionfs-up-";
+
   private static final Pattern DIGITS = Pattern.compile("\\d+");
 
   /** Puts {@code step-900} before {@code step-1000}. */
@@ -101,7 +104,7 @@ public final class ArchivePaths {
 
   /** The same for a stage-out. */
   public static String temporaryOfStageOut() {
-    return ".regionfs-up-" + Long.toHexString(ThreadLocalRandom.current().nextLong());
+    return STAGE_OUT_PREFIX + Long.toHexString(ThreadLocalRandom.current().nextLong());
   }
 
   static String temporary(long number) {

@@ -1,5 +1,6 @@
 package io.regionfs.copy.archive;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.FileStat;
@@ -16,6 +17,7 @@ import java.util.List;
  */
 public final class DirectorySink implements AutoCloseable {
   private static final int NEW_FILE = 0600;
+  private static final int OWNER = 0700;
 
   /** Linux has 12 bits for the major number of a device, and 20 for the minor. */
   private static final int MAJOR_BITS = 12;
@@ -105,6 +107,54 @@ public final class DirectorySink implements AutoCloseable {
     try (Parents own = new Parents(root)) {
       Place from = place(own, existing, false);
       AtSyscalls.link(from.directory, from.name, parent, name);
+    }
+  }
+
+  /**
+   * Gives a complete copy its name. Leaves nothing if it fails.
+   *
+   * @param path that it gets
+   * @param replaces false: EEXIST if the name is taken
+   */
+  public void commit(String path, Place temporary, Place place, boolean replaces)
+      throws SystemCallException {
+    try {
+      AtSyscalls.rename(temporary.directory, temporary.name, place.directory, place.name, replaces);
+    } catch (SystemCallException e) {
+      discard(path, temporary.directory, temporary.name);
+      throw e;
+    }
+  }
+
+  /**
+   * Lets the owner write into an existing directory, and returns whether that has changed its mode.
+   * A failure is left to the first write: another user's directory may be open to this one.
+   *
+   * @param mode that it has
+   */
+  @CanIgnoreReturnValue
+  public static boolean unlock(int mode, int parent, String name) {
+    if ((mode & OWNER) == OWNER) {
+      return false;
+    }
+    try {
+      AtSyscalls.setMode(parent, name, (mode & ~FileStat.TYPE) | OWNER);
+      return true;
+    } catch (SystemCallException e) {
+      return false;
+    }
+  }
+
+  /**
+   * Takes back what {@link #unlock} has given, and keeps other changes of the mode.
+   *
+   * @param mode that it had
+   */
+  public static void relock(int mode, int parent, String name) throws SystemCallException {
+    int given = OWNER & ~mode;
+    int now = AtSyscalls.stat(parent, name).mode() & ~FileStat.TYPE;
+    if ((now & given) != 0) {
+      AtSyscalls.setMode(parent, name, now & ~given);
     }
   }
 

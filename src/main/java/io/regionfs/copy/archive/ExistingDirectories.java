@@ -12,7 +12,6 @@ import java.util.Map;
  * and their new entries follow the rule of {@link EffectiveAccess}. For one thread.
  */
 final class ExistingDirectories {
-  private static final int OWNER = 0700;
 
   private final Progress progress;
   private final Map<String, Existing> byPath = new HashMap<>();
@@ -75,10 +74,8 @@ final class ExistingDirectories {
   /** Takes back the rights that the load has given the owner. */
   void restoreMode(String path, int parent, String name) throws SystemCallException {
     Existing directory = byPath.get(path);
-    int lent = directory == null ? 0 : OWNER & ~directory.mode;
-    int mode = AtSyscalls.stat(parent, name).mode() & ~FileStat.TYPE;
-    if ((mode & lent) != 0) {
-      AtSyscalls.setMode(parent, name, mode & ~lent);
+    if (directory != null) {
+      DirectorySink.relock(directory.mode, parent, name);
     }
   }
 }

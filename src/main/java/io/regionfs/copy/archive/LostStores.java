@@ -124,7 +124,7 @@ public final class LostStores {
       return loss;
     }
     try (SavedFile file = SavedFile.open(root, name)) {
-      var _ = file.read(0, 1);
+      file.requireReadable();
       return loss;
     } catch (SystemCallException e) {
       return null;

@@ -19,7 +19,6 @@ import java.util.Set;
  * {@link RemovalList}. For one thread.
  */
 final class OriginNames {
-  private static final int OWNER = 0700;
 
   private final Progress progress;
 
@@ -68,8 +67,8 @@ final class OriginNames {
     }
     FileStat stat = AtSyscalls.stat(parent, name);
     directories.putIfAbsent(path, stat.modified());
-    if (hasOwnRights(member) && (stat.mode() & OWNER) != OWNER) {
-      AtSyscalls.setMode(parent, name, stat.mode() | OWNER); // until the load ends
+    if (hasOwnRights(member)) {
+      DirectorySink.unlock(stat.mode(), parent, name); // until the load ends
     }
     CacheCopyRules.hide(parent, name, CacheCopyRules.hiddenBy(member.xattrs()));
     return true;

@@ -243,6 +243,15 @@ public record SavedFile(ArchivedFile described, FileStat stat, int descriptor)
     }
   }
 
+  /**
+   * Fails for a lost file. One that was lost while it was written looks empty, until it is read.
+   */
+  public void requireReadable() throws SystemCallException {
+    if (descriptor >= 0) {
+      var _ = read(0, 1);
+    }
+  }
+
   /** Fills the buffer, unless the file ends before. */
   @CanIgnoreReturnValue
   public ByteBuffer read(ByteBuffer into, long offset) throws SystemCallException {

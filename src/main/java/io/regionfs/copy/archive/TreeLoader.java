@@ -7,6 +7,7 @@ import io.regionfs.base.posix.FileStat;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
+import io.regionfs.copy.archive.DirectorySink.Place;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.util.ArrayList;
@@ -56,7 +57,7 @@ public final class TreeLoader implements AutoCloseable {
   private final Set<String> foreign = new HashSet<>();
 
   /** Of the last file that needed one; the next one often needs the same. */
-  private @Nullable PlacementTempDirectory tempDirectory;
+  private @Nullable TemporaryDirectory tempDirectory;
 
   /** By the names of their members. */
   private final Map<String, Reservation> reserved = new HashMap<>();
@@ -295,12 +296,7 @@ public final class TreeLoader implements AutoCloseable {
       progress.warning(file.name(), OTHER_STRIPES);
     }
     if (!name.equals(last(names)) || directory != parent) {
-      try {
-        AtSyscalls.rename(directory, name, parent, last(names), replace);
-      } catch (SystemCallException e) {
-        sink.discard(file.name(), directory, name);
-        throw e;
-      }
+      sink.commit(file.name(), new Place(directory, name), new Place(parent, last(names)), replace);
     }
   }
 
@@ -317,7 +313,7 @@ public final class TreeLoader implements AutoCloseable {
     List<String> parentNames = names.subList(0, names.size() - 1);
     if (tempDirectory == null || !tempDirectory.serves(parentNames, own)) {
       removeStaging();
-      tempDirectory = PlacementTempDirectory.in(parent, ArchivePaths.temporary(), parentNames, own);
+      tempDirectory = TemporaryDirectory.in(parent, ArchivePaths.temporary(), parentNames, own);
     }
     report(file, tempDirectory.failures());
     return tempDirectory.descriptor();
@@ -380,8 +376,8 @@ public final class TreeLoader implements AutoCloseable {
       if (isOnDisk && !made.contains(path)) {
         existing.add(path, file, parent, name);
       }
-      if (old.uid() == LibC.INSTANCE.getuid() && (old.mode() & MINE) != MINE) {
-        AtSyscalls.setMode(parent, name, old.mode() | MINE); // until the load ends
+      if (old.uid() == LibC.INSTANCE.getuid()) {
+        DirectorySink.unlock(old.mode(), parent, name); // until the load ends
       }
       if (LibC.INSTANCE.getuid() != 0 && old.uid() != LibC.INSTANCE.getuid()) {
         foreign.add(file.name());
@@ -423,12 +419,7 @@ public final class TreeLoader implements AutoCloseable {
     String name = old == null ? last(names) : ArchivePaths.temporary();
     sink.link(target, parent, name);
     if (old != null) {
-      try {
-        AtSyscalls.rename(parent, name, parent, last(names), true);
-      } catch (SystemCallException e) {
-        sink.discard(file.name(), parent, name);
-        throw e;
-      }
+      sink.commit(file.name(), new Place(parent, name), new Place(parent, last(names)), true);
     }
   }
 

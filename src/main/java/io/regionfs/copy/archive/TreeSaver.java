@@ -196,8 +196,8 @@ public final class TreeSaver implements AutoCloseable {
 
   private static byte[] first(SavedFile file) throws SystemCallException {
     List<DataExtent> extents = file.described().segments();
-    if (extents.isEmpty() && file.descriptor() >= 0) {
-      var _ = file.read(0, 1); // a file that was lost while it was written looks empty
+    if (extents.isEmpty()) {
+      file.requireReadable();
     }
     return extents.isEmpty()
         ? new byte[0]

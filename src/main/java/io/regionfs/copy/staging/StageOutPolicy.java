@@ -6,7 +6,8 @@ import io.regionfs.base.posix.FileStat;
 import io.regionfs.base.posix.SameBytes;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.copy.archive.ArchivePaths;
-import io.regionfs.copy.archive.PlacementTempDirectory;
+import io.regionfs.copy.archive.DirectorySink;
+import io.regionfs.copy.archive.TemporaryDirectory;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -34,7 +35,7 @@ final class StageOutPolicy implements CopyWorker.Policy {
   private final Set<String> unfinished = new HashSet<>();
 
   /** Of the last file; the next one is mostly beside it. */
-  private @Nullable PlacementTempDirectory temporary;
+  private @Nullable TemporaryDirectory temporary;
 
   /**
    * @param oldJournals those that the target has
@@ -48,7 +49,7 @@ final class StageOutPolicy implements CopyWorker.Policy {
 
   @Override
   public void copy(List<String> names, HardLinks links) throws IOException {
-    PlacementTempDirectory directory = temporaryBeside(names.getFirst());
+    TemporaryDirectory directory = temporaryBeside(names.getFirst());
     Map<String, FileStat> sources = new HashMap<>();
     for (String name : names) {
       try (SourceFile file = worker.open(name)) {
@@ -70,7 +71,7 @@ final class StageOutPolicy implements CopyWorker.Policy {
     }
   }
 
-  private PlacementTempDirectory temporaryBeside(String name) throws SystemCallException {
+  private TemporaryDirectory temporaryBeside(String name) throws SystemCallException {
     List<String> parent = ArchivePaths.of(ArchivePaths.parent(name));
     if (temporary != null && temporary.serves(parent, Map.of())) {
       return temporary;
@@ -81,20 +82,21 @@ final class StageOutPolicy implements CopyWorker.Policy {
           Errno.ENOTDIR.code(), target.shown(ArchivePaths.parent(name)) + " is no directory");
     }
     int directory = target.place(name).directory();
-    PlacementTempDirectory made =
-        PlacementTempDirectory.in(directory, ArchivePaths.temporaryOfStageOut(), parent, Map.of());
+    TemporaryDirectory made =
+        TemporaryDirectory.in(directory, ArchivePaths.temporaryOfStageOut(), parent, Map.of());
     temporary = made;
     worker.attributes.noteExisting(made.descriptor(), ".");
     return made;
   }
 
-  private PlacementTempDirectory temporary() {
+  private TemporaryDirectory temporary() {
     return Objects.requireNonNull(temporary);
   }
 
   private void giveName(String name) throws SystemCallException {
     String last = ArchivePaths.last(name);
-    AtSyscalls.rename(temporary().descriptor(), last, temporary().parent(), last, true);
+    var from = new DirectorySink.Place(temporary().descriptor(), last);
+    target.sink().commit(name, from, new DirectorySink.Place(temporary().parent(), last), true);
     unfinished.remove(name);
   }
 
@@ -212,7 +214,7 @@ final class StageOutPolicy implements CopyWorker.Policy {
   /** Removes the files that have not got their names, and the temporary directory. */
   @Override
   public void close() {
-    PlacementTempDirectory directory = temporary;
+    TemporaryDirectory directory = temporary;
     temporary = null;
     if (directory != null) {
       for (String name : unfinished) {

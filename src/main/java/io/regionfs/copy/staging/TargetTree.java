@@ -25,7 +25,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TargetTree implements AutoCloseable {
   private static final int OWNER = 0700;
-  private static final int PERMISSIONS = 07777;
 
   private final String top;
   private final int root;
@@ -142,7 +141,7 @@ public final class TargetTree implements AutoCloseable {
   private void prepare(String name, StagingMessages.Prepared done) throws SystemCallException {
     FileStat found = find(name).orElse(null);
     if (found != null && found.isDirectory()) {
-      if ((found.mode() & OWNER) != OWNER && trySetMode(name, found.mode() | OWNER)) {
+      if (call(name, (parent, last) -> DirectorySink.unlock(found.mode(), parent, last))) {
         done.unlocked().add(new StagingMessages.Mode(name, found.mode()));
       }
       noteJournals(name, done);
@@ -191,15 +190,15 @@ public final class TargetTree implements AutoCloseable {
 
   /** Also from a directory that is read-only. */
   void remove(String name, boolean isDirectory) throws SystemCallException {
-    String parent = ArchivePaths.parent(name);
     int mode = AtSyscalls.stat(place(name).directory(), "").mode();
-    boolean unlocked = (mode & OWNER) != OWNER && trySetMode(parent, mode | OWNER);
+    String parent = ArchivePaths.parent(name);
+    boolean unlocked = call(parent, (above, last) -> DirectorySink.unlock(mode, above, last));
     try {
       DirectorySink.Place place = place(name);
       AtSyscalls.remove(place.directory(), place.name(), isDirectory);
     } finally {
       if (unlocked) {
-        setMode(parent, mode);
+        relock(parent, mode);
       }
     }
   }
@@ -213,27 +212,21 @@ public final class TargetTree implements AutoCloseable {
 
   /** Gives directories the modes that they had before {@link #prepare}, the deepest first. */
   public void restore(List<StagingMessages.Mode> modes) throws IOException {
-    for (int i = modes.size() - 1; i >= 0; i--) {
-      StagingMessages.Mode mode = modes.get(i);
-      if (isDirectory(mode.name()) && !trySetMode(mode.name(), mode.mode())) {
-        throw new IOException("cannot make " + shown(mode.name()) + " read-only again");
+    for (StagingMessages.Mode mode : modes.reversed()) {
+      try {
+        if (isDirectory(mode.name())) {
+          relock(mode.name(), mode.mode());
+        }
+      } catch (SystemCallException e) {
+        throw new IOException(
+            "cannot make " + shown(mode.name()) + " read-only again: " + e.getMessage(), e);
       }
     }
   }
 
-  private void setMode(String name, int mode) throws SystemCallException {
+  private void relock(String name, int mode) throws SystemCallException {
     DirectorySink.Place place = place(name);
-    AtSyscalls.setMode(place.directory(), place.name(), mode & PERMISSIONS);
-  }
-
-  /** Another user's directory may be writable for this one, whatever its owner may do. */
-  private boolean trySetMode(String name, int mode) {
-    try {
-      setMode(name, mode);
-      return true;
-    } catch (SystemCallException e) {
-      return false;
-    }
+    DirectorySink.relock(mode, place.directory(), place.name());
   }
 
   /** Renames a file as {@code cp --backup=numbered} does, and returns its new name. */

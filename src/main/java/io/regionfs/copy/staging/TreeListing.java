@@ -5,12 +5,12 @@ import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.Exclusions;
 import io.regionfs.base.posix.FileStat;
 import io.regionfs.base.posix.LibC;
-import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.posix.RawNames;
 import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.copy.archive.LostStores;
 import io.regionfs.copy.archive.MountAttributes;
 import io.regionfs.copy.archive.NameFinder;
+import io.regionfs.copy.archive.SavedFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -192,7 +192,9 @@ public final class TreeListing implements NameFinder.Listener {
   private void addFile(String key, String name, FileStat stat, int directory, String path)
       throws SystemCallException {
     if (source.lastCopy() && (stat.size() == 0 || stat.allocatedBytes() == 0)) {
-      readFirstByte(directory, path);
+      try (SavedFile file = SavedFile.openPortable(directory, path, _ -> {})) {
+        file.requireReadable();
+      }
     }
     // The version also shows writers that no host's list of processes has, and stores of mappings.
     String version = source.lastCopy() ? closing.awaitVersion(directory, path) : null;
@@ -232,20 +234,6 @@ public final class TreeListing implements NameFinder.Listener {
     try {
       return LostStores.of(file);
     } finally {
-      LibC.INSTANCE.close(file);
-    }
-  }
-
-  /** A file that was lost while it was written looks empty, so its copy would read nothing. */
-  private static void readFirstByte(int directory, String path) throws SystemCallException {
-    int file = AtSyscalls.open(directory, path, LibC.O_RDONLY | LibC.O_NONBLOCK, 0);
-    long buffer = RawMemory.allocate(1);
-    try {
-      if (LibC.INSTANCE.pread(file, buffer, 1, 0) < 0) {
-        throw AtSyscalls.failure();
-      }
-    } finally {
-      RawMemory.free(buffer);
       LibC.INSTANCE.close(file);
     }
   }

@@ -71,9 +71,8 @@ public record FileStatus(String name, FileStat stat, String version, boolean isW
    */
   public boolean isLost(int root) {
     try (SavedFile file = SavedFile.open(root, name)) {
-      if (file.stat().isFile()) {
-        var _ = file.read(0, 1);
-      } else if (file.stat().isDirectory()) {
+      file.requireReadable();
+      if (file.stat().isDirectory()) {
         new NameFinder(root, Exclusions.NONE, new Progress()).findNew(name, any -> true, any -> {});
       }
     } catch (SystemCallException e) {

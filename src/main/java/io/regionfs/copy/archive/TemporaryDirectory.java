@@ -15,7 +15,7 @@ import java.util.Map;
  * @param parent its descriptor
  * @param failures the parts of the placement that could not be set
  */
-public record PlacementTempDirectory(
+public record TemporaryDirectory(
     List<String> parentNames,
     Map<String, String> placement,
     int parent,
@@ -25,14 +25,14 @@ public record PlacementTempDirectory(
   private static final int FLAGS = AtSyscalls.O_PATH | AtSyscalls.O_NOFOLLOW | LibC.O_DIRECTORY;
 
   /** The caller calls {@link #remove}, and may close {@code directory} before. */
-  public static PlacementTempDirectory in(
+  public static TemporaryDirectory in(
       int directory, String name, List<String> names, Map<String, String> placement)
       throws SystemCallException {
     int parent = AtSyscalls.open(directory, ".", FLAGS, 0);
     try {
       int descriptor = makeAndOpen(parent, name);
       List<Attributes.Failure> failures = Attributes.place(placement, parent, name);
-      return new PlacementTempDirectory(names, placement, parent, name, descriptor, failures);
+      return new TemporaryDirectory(names, placement, parent, name, descriptor, failures);
     } catch (SystemCallException e) {
       LibC.INSTANCE.close(parent);
       throw e;
