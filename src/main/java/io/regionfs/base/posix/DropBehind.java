@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.IntSupplier;
 
 /**
  * Takes a file that is read or written once, from its start, out of the page cache again. The
@@ -26,7 +27,8 @@ public final class DropBehind implements AutoCloseable {
   /** Smaller files are not worth a further open, which may be a call to a server. */
   private static final long LEAST_BYTES = 256 << 10;
 
-  private final Path file;
+  private final IntSupplier opener;
+
   private final long lagBytes;
   private final AtomicLong passed = new AtomicLong();
 
@@ -42,8 +44,25 @@ public final class DropBehind implements AutoCloseable {
    * @param lagBytes so far behind the passed bytes, other threads may still be reading
    */
   public DropBehind(Path file, long lagBytes) {
-    this.file = file;
+    this(() -> LibC.INSTANCE.open(file.toString(), FLAGS, 0), lagBytes);
+  }
+
+  /** For a file in an open directory. */
+  public DropBehind(int directory, String name) {
+    this(() -> openOrNegative(directory, name), 0);
+  }
+
+  private DropBehind(IntSupplier opener, long lagBytes) {
+    this.opener = opener;
     this.lagBytes = lagBytes;
+  }
+
+  private static int openOrNegative(int directory, String name) {
+    try {
+      return AtSyscalls.open(directory, name, FLAGS, 0);
+    } catch (SystemCallException e) {
+      return -1; // the pages stay
+    }
   }
 
   /** As {@link Files#newInputStream}, without following a link. */
@@ -85,7 +104,7 @@ public final class DropBehind implements AutoCloseable {
 
   private synchronized int descriptor() {
     if (descriptor < 0) {
-      descriptor = LibC.INSTANCE.open(file.toString(), FLAGS, 0);
+      descriptor = opener.getAsInt();
     }
     return descriptor;
   }

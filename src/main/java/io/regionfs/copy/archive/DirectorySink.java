@@ -3,6 +3,7 @@ package io.regionfs.copy.archive;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.posix.AtSyscalls;
+import io.regionfs.base.posix.DropBehind;
 import io.regionfs.base.posix.FileStat;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.base.posix.RawNames;
@@ -19,6 +20,9 @@ public final class DirectorySink implements AutoCloseable {
   private static final int NEW_FILE = 0600;
   private static final int OWNER = 0700;
 
+  /** Smaller files are closed before their first pages are written back. */
+  private static final long DROPPED_BYTES = 32 << 20;
+
   /** Linux has 12 bits for the major number of a device, and 20 for the minor. */
   private static final int MAJOR_BITS = 12;
 
@@ -26,16 +30,16 @@ public final class DirectorySink implements AutoCloseable {
 
   private final int root;
   private final Parents parents;
-  private final boolean awaitsRoom;
+  private final boolean mayBeMount;
   private final Progress progress;
 
   /** A name in an open directory. The descriptor is valid until the next path is looked up. */
   public record Place(int directory, String name) {}
 
-  DirectorySink(int root, Parents parents, boolean awaitsRoom, Progress progress) {
+  DirectorySink(int root, Parents parents, boolean mayBeMount, Progress progress) {
     this.root = root;
     this.parents = parents;
-    this.awaitsRoom = awaitsRoom;
+    this.mayBeMount = mayBeMount;
     this.progress = progress;
   }
 
@@ -43,10 +47,11 @@ public final class DirectorySink implements AutoCloseable {
    * For one of several workers, on any host, that copy into the directory.
    *
    * @param root the directory; the caller closes it
-   * @param awaitsRoom whether a file on a full host gets the time to move to another one
+   * @param mayBeMount true: a file on a full host gets the time to move to another one. False:
+   *     large files leave the page cache, which counts towards the memory limit of a job
    */
-  public static DirectorySink shared(int root, boolean awaitsRoom, Progress progress) {
-    return new DirectorySink(root, new Parents(root, true), awaitsRoom, progress);
+  public static DirectorySink shared(int root, boolean mayBeMount, Progress progress) {
+    return new DirectorySink(root, new Parents(root, true), mayBeMount, progress);
   }
 
   /**
@@ -88,11 +93,19 @@ public final class DirectorySink implements AutoCloseable {
 
   private void makeFile(ArchivedFile file, ArchivedFile.Contents contents, int parent, String name)
       throws IOException {
-    NewFile out = new NewFile(parent, name, awaitsRoom);
+    NewFile out = new NewFile(parent, name, mayBeMount);
     boolean complete = false;
     try {
-      try (out) {
-        out.fill(contents, progress);
+      // The writer closes first, because only the first close may learn of a failed write.
+      try (DropBehind pages = new DropBehind(parent, name);
+          out) {
+        boolean drops = !mayBeMount && file.size() >= DROPPED_BYTES;
+        out.fill(
+            contents,
+            bytes -> {
+              progress.bytes(bytes);
+              pages.onPassed(drops ? bytes : 0);
+            });
       }
       complete = true;
     } finally {

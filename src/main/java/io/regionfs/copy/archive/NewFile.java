@@ -12,6 +12,7 @@ import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
+import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 
 /**
@@ -62,13 +63,16 @@ final class NewFile implements AutoCloseable {
     this.descriptor = descriptor;
   }
 
-  void fill(ArchivedFile.Contents contents, Progress progress) throws IOException {
+  /**
+   * @param onWritten gets the length of each write
+   */
+  void fill(ArchivedFile.Contents contents, LongConsumer onWritten) throws IOException {
     contents.copyTo(
         new ArchivedFile.Sink() {
           @Override
           public void write(ByteBuffer bytes, long offset) throws IOException {
             NewFile.this.write(RawMemory.addressOf(bytes), bytes.limit(), offset);
-            progress.bytes(bytes.limit());
+            onWritten.accept(bytes.limit());
           }
 
           @Override

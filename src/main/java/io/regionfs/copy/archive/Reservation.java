@@ -37,7 +37,7 @@ public record Reservation(ArchivedFile file, long inode) {
         if (AtSyscalls.stat(descriptor, "").inode() != inode) {
           throw new FileChangedException(path(), "was replaced by another load");
         }
-        out.fill(contents, progress);
+        out.fill(contents, progress::bytes);
       }
     }
   }

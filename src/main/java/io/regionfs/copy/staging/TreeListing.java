@@ -11,6 +11,7 @@ import io.regionfs.copy.archive.LostStores;
 import io.regionfs.copy.archive.MountAttributes;
 import io.regionfs.copy.archive.NameFinder;
 import io.regionfs.copy.archive.SavedFile;
+import io.regionfs.copy.archive.snapshot.Workers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,19 +23,24 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Plans a stage-in or a stage-out from a walk of its source. It examines a directory's entries in
- * the order of its listing, as Lustre's stat-ahead needs. Names are as in {@link StagingMessages}.
- * For one listing.
+ * the order of its listing, as Lustre's stat-ahead needs, unless that is slow. Names are as in
+ * {@link StagingMessages}. For one listing.
  */
 public final class TreeListing implements NameFinder.Listener {
   /** What a call gets whose name another job has just removed or replaced. */
   private static final Set<Integer> VANISHED =
       Set.of(Errno.ENOENT.code(), Errno.ENOTDIR.code(), Errno.ELOOP.code(), Errno.ESTALE.code());
 
+  private static final int PROBES = 8;
+  private static final long SLOW_STAT_NANOS = 500_000;
+
+  private final Workers workers = new Workers();
   private final StagingMessages.Source source;
   private final LongConsumer progress;
   private final Map<String, StagingMessages.Item> files = new LinkedHashMap<>();
@@ -66,7 +72,7 @@ public final class TreeListing implements NameFinder.Listener {
       throw new IOException("there is no directory " + source.directory());
     }
     top = AtSyscalls.openDirectory(RawNames.of(source.directory()));
-    try {
+    try (workers) {
       expectsLostStores = source.lastCopy() && writeBackMappings();
       walk(".", source.lastCopy() ? NameFinder.Scope.ofTop(top) : NameFinder.Scope.EVERYTHING);
       Map<String, String> links = source.lastCopy() ? decideLinks() : Map.of();
@@ -131,10 +137,12 @@ public final class TreeListing implements NameFinder.Listener {
   public List<AtSyscalls.Entry> onListed(
       int descriptor, String name, List<AtSyscalls.Entry> entries) {
     List<AtSyscalls.Entry> subdirectories = new ArrayList<>();
+    Map<String, FileStat> examined = examine(descriptor, entries);
     for (AtSyscalls.Entry entry : entries) {
       String child = name + "/" + entry.name();
       try {
-        FileStat stat = AtSyscalls.stat(descriptor, entry.name());
+        FileStat stat = examined.remove(entry.name());
+        stat = stat != null ? stat : AtSyscalls.stat(descriptor, entry.name());
         if (stat.isDirectory()) {
           subdirectories.add(new AtSyscalls.Entry(entry.name(), FileStat.DIRECTORY));
         } else {
@@ -146,6 +154,34 @@ public final class TreeListing implements NameFinder.Listener {
       progress.accept(1);
     }
     return subdirectories;
+  }
+
+  /**
+   * The attributes of some entries of a stage-in's source. If the first ones come slowly, the
+   * server is far and nothing reads ahead, so the others are asked for in parallel.
+   */
+  private Map<String, FileStat> examine(int directory, List<AtSyscalls.Entry> entries) {
+    Map<String, FileStat> found = new ConcurrentHashMap<>();
+    if (source.lastCopy() || entries.size() <= PROBES) {
+      return found;
+    }
+    Workers.Task<AtSyscalls.Entry> ask =
+        entry -> {
+          found.put(entry.name(), AtSyscalls.stat(directory, entry.name()));
+          progress.accept(1);
+        };
+    try {
+      long start = System.nanoTime();
+      for (AtSyscalls.Entry entry : entries.subList(0, PROBES)) {
+        ask.run(entry);
+      }
+      if (System.nanoTime() - start > PROBES * SLOW_STAT_NANOS) {
+        workers.forEach(entries.subList(PROBES, entries.size()), ask);
+      }
+      return found;
+    } catch (IOException e) {
+      return found; // the others are asked for in their turn, which tells of failures
+    }
   }
 
   @Override

@@ -12,10 +12,12 @@ import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import jnr.ffi.Pointer;
 import ru.serce.jnrfuse.FuseFillDir;
@@ -30,6 +32,9 @@ final class FaultyMount extends FuseStubFS implements AutoCloseable {
 
   private final Path directory;
   private final List<Fault> faults = new CopyOnWriteArrayList<>();
+  private final AtomicInteger waiting = new AtomicInteger();
+  private final AtomicInteger mostWaiting = new AtomicInteger();
+  private volatile Duration delay = Duration.ZERO;
 
   enum Call {
     STAT,
@@ -56,7 +61,7 @@ final class FaultyMount extends FuseStubFS implements AutoCloseable {
 
   FaultyMount(Path directory, Path mountPoint) throws Exception {
     this.directory = directory;
-    String[] options = {"-o", "use_ino,attr_timeout=0,entry_timeout=0,hard_remove"};
+    String[] options = {"-o", "use_ino,attr_timeout=0,entry_timeout=0,hard_remove,big_writes"};
     DaemonThreads.start(() -> mount(mountPoint, true, false, options), "faulty-mount");
     Polling.await(() -> MountTable.now().contains(mountPoint));
   }
@@ -71,7 +76,18 @@ final class FaultyMount extends FuseStubFS implements AutoCloseable {
     return faults.getLast().left;
   }
 
+  void delay(Duration ofEachCall) {
+    delay = ofEachCall;
+  }
+
+  int mostCallsAtOnce() {
+    return mostWaiting.get();
+  }
+
   private int run(Call call, String path, Action action) {
+    mostWaiting.accumulateAndGet(waiting.incrementAndGet(), Math::max);
+    LockSupport.parkNanos(delay.toNanos());
+    waiting.decrementAndGet();
     for (Fault fault : faults) {
       if (fault.call == call
           && path.matches(fault.paths)

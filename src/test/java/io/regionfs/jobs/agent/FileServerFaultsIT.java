@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -104,6 +105,17 @@ class FileServerFaultsIT {
     assertThat(disk.resolve("file")).hasContent("earlier");
   }
 
+  /** A large file has a second descriptor, which takes it out of the page cache. */
+  @Test
+  void anErrorThatOnlyTheFirstCloseGetsFailsALargeFile() throws Exception {
+    Files.write(cluster.resolve("file"), new byte[32 << 20]);
+    server.fail(Call.CLOSE, ".*/file", Errno.EDQUOT, 1);
+
+    assertThatThrownBy(this::stageOut).hasMessageContaining("not copied");
+
+    assertThat(disk).isEmptyDirectory();
+  }
+
   @ParameterizedTest
   @CsvSource({"/file", "/file.~1~"})
   void aFailedLookupIsNotTakenForAFreeName(String path) throws Exception {
@@ -152,6 +164,30 @@ class FileServerFaultsIT {
     assertThat(disk.resolve("file")).hasContent("result");
     assertThat(disk.resolve("link")).hasContent("result");
     assertThat(disk.resolve("file.~1~")).hasContent("newer");
+  }
+
+  @Test
+  void aSlowSourceIsListedInParallelAndNoFailureIsLost() throws Exception {
+    for (int i = 0; i < 40; i++) {
+      write(disk.resolve("" + i), "x".repeat(i), 0);
+    }
+    server.delay(Duration.ofMillis(2));
+    TreeCopy copier = new TreeCopy(_ -> {});
+    var source = StagingMessages.Source.outside("" + mountPoint);
+
+    var files = copier.list(source).files();
+
+    assertThat(server.mostCallsAtOnce()).isGreaterThan(1);
+    assertThat(files)
+        .hasSize(40)
+        .allMatch(item -> item.names().equals(List.of("./" + item.bytes())));
+
+    String last = files.getLast().names().getFirst().substring(1);
+    server.fail(Call.STAT, last, Errno.EIO, ALWAYS);
+    assertThat(copier.list(source).failures())
+        .singleElement()
+        .asString()
+        .contains(last + ": Input/output error");
   }
 
   @Test
