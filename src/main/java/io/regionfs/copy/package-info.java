@@ -1,5 +1,6 @@
 /**
- * Copies directory trees to and from tar files ({@code archive}) and generations ({@code persist}).
+ * Copies directory trees to and from tar files ({@code archive}), generations ({@code persist}) and
+ * other directories ({@code staging}).
  *
  * <p>Invariant: this code reaches a mount only by system calls, as any program does.
  */
