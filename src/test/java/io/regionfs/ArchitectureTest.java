@@ -176,6 +176,7 @@ class ArchitectureTest {
           Map.entry(
               "daemon.admin",
               Set.of(
+                  "base",
                   "net.s3",
                   "memory.placement",
                   "client",
@@ -206,7 +207,7 @@ class ArchitectureTest {
           Map.entry(
               "kubernetes",
               Set.of("kubernetes.csi", "daemon", "daemon.admin", "base.posix", "base.model")),
-          Map.entry("copy.staging", Set.of("copy.archive", "base.posix", "base.model")),
+          Map.entry("copy.staging", Set.of("copy.archive", "base.posix", "base.model", "base")),
           Map.entry("copy.persist", Set.of("copy.archive", "net.s3", "base.posix", "base.model")),
           Map.entry(
               "daemon.doctor",

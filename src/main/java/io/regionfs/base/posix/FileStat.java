@@ -72,6 +72,6 @@ public record FileStat(
 
   /** Since 1970. Times beyond the range of RegionFS wrap around, which only makes them differ. */
   public long modifiedNanos() {
-    return modified().getEpochSecond() * 1_000_000_000L + modified().getNano();
+    return modified.getEpochSecond() * 1_000_000_000L + modified.getNano();
   }
 }

@@ -1,6 +1,6 @@
 package io.regionfs.copy.staging;
 
-import io.regionfs.base.model.JsonTuple;
+import io.regionfs.base.JsonTuple;
 import io.regionfs.base.posix.FileStat;
 import io.regionfs.base.posix.RawNames;
 import io.regionfs.copy.archive.ArchivePaths;

@@ -1,6 +1,6 @@
 package io.regionfs.copy.staging;
 
-import io.regionfs.base.model.JsonTuple;
+import io.regionfs.base.JsonTuple;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;

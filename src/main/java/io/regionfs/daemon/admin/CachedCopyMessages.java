@@ -1,6 +1,6 @@
 package io.regionfs.daemon.admin;
 
-import io.regionfs.base.model.JsonTuple;
+import io.regionfs.base.JsonTuple;
 import java.util.List;
 
 /** The requests and replies of {@link ControlCommand} about cached copies of sealed files. */

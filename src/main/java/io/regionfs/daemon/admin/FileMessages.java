@@ -1,6 +1,6 @@
 package io.regionfs.daemon.admin;
 
-import io.regionfs.base.model.JsonTuple;
+import io.regionfs.base.JsonTuple;
 import io.regionfs.base.model.Layout;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.ReplicaSet;

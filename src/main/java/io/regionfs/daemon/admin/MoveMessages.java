@@ -1,7 +1,7 @@
 package io.regionfs.daemon.admin;
 
 import com.google.gson.annotations.SerializedName;
-import io.regionfs.base.model.JsonTuple;
+import io.regionfs.base.JsonTuple;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

@@ -9,7 +9,7 @@ import com.google.gson.TypeAdapterFactory;
 import com.google.gson.reflect.TypeToken;
 import com.google.gson.stream.JsonReader;
 import com.google.gson.stream.JsonWriter;
-import io.regionfs.base.model.JsonTuple;
+import io.regionfs.base.JsonTuple;
 import java.io.IOException;
 import java.lang.reflect.RecordComponent;
 import java.util.List;

@@ -121,8 +121,9 @@ final class FaultyMount extends FuseStubFS implements AutoCloseable {
           out.st_gid.set(stat.gid());
           out.st_size.set(stat.size());
           out.st_blocks.set(stat.allocatedBytes() / 512);
-          out.st_mtim.tv_sec.set(stat.modified().getEpochSecond());
-          out.st_mtim.tv_nsec.set(stat.modified().getNano());
+          Instant modified = stat.modified();
+          out.st_mtim.tv_sec.set(modified.getEpochSecond());
+          out.st_mtim.tv_nsec.set(modified.getNano());
         });
   }
 
