@@ -37,7 +37,7 @@ public final class Copier implements AutoCloseable {
   private final String host;
   private final Workers workers = new Workers();
   private final Map<String, Task> orders = new HashMap<>();
-  private final MailboxWatch watch = new MailboxWatch();
+  private final Mailbox.Watch watch = new Mailbox.Watch();
   private Mailbox mailbox;
   private long lastBeat = System.nanoTime();
 

@@ -10,7 +10,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class MailboxWatchTest {
-  private final MailboxWatch watch = new MailboxWatch();
+  private final Mailbox.Watch watch = new Mailbox.Watch();
 
   /** Asks in each half second of a range, and returns those in which the mailbox is listed. */
   private List<Integer> listings(Optional<FileTime> modified, int first, int last) {
