@@ -14,6 +14,8 @@ import java.util.Arrays;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,6 +31,11 @@ public final class RemovalList {
   public static final String NAME = ".regionfs-removed";
 
   private static final String HEADER = "# RegionFS hides these names of a cache's origin:\n";
+
+  /** An editor may add a byte order mark, end all lines with CRLF, or drop the last newline. */
+  private static final Pattern SAVED_HEADER =
+      Pattern.compile("(?:\\xef\\xbb\\xbf)?" + Pattern.quote(HEADER.strip()) + "(\r?)(?:\n|\\z)");
+
   private static final int MODE = 0644;
   private static final int OWNER_WRITES = 0200;
   private static final int READ_BYTES = 64 << 10;
@@ -83,13 +90,14 @@ public final class RemovalList {
     long buffer = RawMemory.allocate(READ_BYTES);
     try {
       StringBuilder text = new StringBuilder();
-      while (text.length() < HEADER.length() || text.substring(0, HEADER.length()).equals(HEADER)) {
+      while (text.length() < READ_BYTES || SAVED_HEADER.matcher(text).lookingAt()) {
         long read =
             AtSyscalls.checked(LibC.INSTANCE.pread(file, buffer, READ_BYTES, text.length()));
         if (read == 0) {
-          return text.length() < HEADER.length()
-              ? Optional.empty()
-              : Optional.of(text.substring(HEADER.length()));
+          Matcher header = SAVED_HEADER.matcher(text);
+          return header.lookingAt()
+              ? Optional.of(text.substring(header.end()).replace(header.group(1) + "\n", "\n"))
+              : Optional.empty();
         }
         byte[] bytes = new byte[(int) read];
         RawMemory.get(buffer, bytes, 0, bytes.length);

@@ -114,6 +114,20 @@ class RemovalListTest {
   }
 
   @Test
+  void aListThatAnEditorHasSavedMeansTheSame() throws IOException {
+    assertThat(load(directory("", 0755, "x/y")).problems()).isEmpty();
+    Path list = copy.resolve(RemovalList.NAME);
+    String clean = Files.readString(list);
+
+    for (String text : List.of(clean, "\ufeff" + clean, clean.replace("\n", "\r\n"))) {
+      for (String edited : List.of(text, text.strip())) {
+        Files.writeString(list, edited);
+        assertThat(saved()).as(edited).isEqualTo(Map.of("", List.of("x", "y")));
+      }
+    }
+  }
+
+  @Test
   void aProgramsFileOfThatNameStaysAndFailsTheLoad() throws IOException {
     Path file = Files.writeString(copy.resolve(RemovalList.NAME), "mine\n");
 
