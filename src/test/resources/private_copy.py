@@ -231,7 +231,9 @@ def held(seed: str, plain: str, caches: List[str]) -> None:
     files = [name for name in paths(plain) if stat.S_ISREG(mode := os.lstat(f"{plain}/{name}").st_mode) and mode & stat.S_IWUSR]
     for name in chance.sample(files, min(len(files), STEPS // 6)):
         ways = [(cache, writes, chance.random() < 0.7) for cache in caches for writes in (False, True)]
-        pairs = [[(Holder(f"{top}/{name}", writes, maps), f"{top}/{name}") for top in (plain, cache)] for cache, writes, maps in ways]
+        pairs = [
+            [(Holder(f"{top}/{name}", writes, maps), f"{top}/{name}") for top in (plain, cache)] for cache, writes, maps in ways
+        ]
         story = f"seed {seed}, {name}"
         if outcome(lambda path: bool(os.getxattr(path, "user.regionfs.origin")), f"{caches[0]}/{name}") is not True:
             sys.exit(ascii(f"{story}: opening it has copied it"))
