@@ -126,6 +126,30 @@ class UpIT {
   }
 
   @Test
+  void directoriesGetTheirModesWhenAnInterruptedStageOutIsRepeated() throws Exception {
+    try (SshHosts hosts = new SshHosts(1)) {
+      String script =
+          """
+          set -e; umask 022
+          regionfs up /tmp/r --hosts gpu01 --memory 32M >&2
+          mkdir -p /tmp/r/{new,old} out/old; mkdir -m 600 /tmp/r/closed
+          (cd /tmp/r/new; seq 1500 | xargs touch); touch /tmp/r/old/file; chmod 555 /tmp/r/old out/old
+          regionfs down /tmp/r --stage-out out >&2 &
+          until compgen -G 'out/new/.regionfs-up*' >/dev/null || ! kill -0 $!; do sleep 0.01; done
+          kill $!; wait $! || stat -c %a out/new
+          regionfs down /tmp/r --stage-out out >&2
+          stat -c %a out/{closed,new,old}\
+          """;
+      String guest =
+          "install -d -o 1234 /run/guest; cd /run/guest; HOME=/run/guest"
+              + " setpriv --reuid 1234 --regid 1234 --clear-groups bash <<'END'\n";
+
+      assertThat(hosts.on("gpu01", guest + script + "\nEND").succeeded().out().lines())
+          .containsExactly("700", "600", "755", "555");
+    }
+  }
+
+  @Test
   void aUsersClusterEndsOnlyWhenNothingIsLeftToSave() throws Exception {
     try (SshHosts hosts = new SshHosts(1)) {
       String guest =

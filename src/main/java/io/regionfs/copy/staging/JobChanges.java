@@ -131,7 +131,7 @@ public record JobChanges(AtomicLong progress) {
 
   /** The version of a cache's directory does not show that the job has removed an origin's file. */
   private static boolean hidesNames(StagingMessages.Copy request, String name) {
-    String path = RawNames.of(request.from()) + name.substring(1) + "/.";
+    String path = RawNames.of(request.from()) + name.substring(1) + "/";
     try {
       return request.directories()
           && CacheCopyRules.isOfOrigin(AtSyscalls.AT_FDCWD, path)

@@ -38,7 +38,7 @@ final class StageOutDirectories implements CopyWorker.Policy {
    */
   static void keepHiddenNames(String name, TargetTree target, TargetRights rights)
       throws IOException {
-    try (DeepPath at = DeepPath.of(AtSyscalls.AT_FDCWD, rights.source(name) + "/.")) {
+    try (DeepPath at = DeepPath.of(AtSyscalls.AT_FDCWD, rights.source(name) + "/")) {
       Set<String> hidden =
           CacheCopyRules.isOfOrigin(at.directory(), at.path())
               ? CacheCopyRules.hiddenNames(at.directory(), at.path())

@@ -137,7 +137,7 @@ public final class TargetRights {
       FileStat found = target.find(directory).orElse(null);
       if (found != null) {
         if (!hasRightsOfSource(directory, found)) {
-          reach = reach.through(inSource(directory + "/.", EffectiveAccess::ofSource));
+          reach = reach.through(inSource(directory + "/", EffectiveAccess::ofSource));
         }
         reach = reach.behind(inTarget(directory));
       }
@@ -152,7 +152,8 @@ public final class TargetRights {
 
   /** Where a directory has come from, it is as open as its owner wants it. */
   private boolean hasRightsOfSource(String name, FileStat found) throws SystemCallException {
-    String directory = name + "/."; // it may stand for a link
+    String directory =
+        name + "/"; // it may stand for a link, and "/." would need the right to search
     return (isStaged(name) && !hasChangedRights(name))
         || (EffectiveAccess.of(found)
                 .equals(EffectiveAccess.of(inSource(directory, AtSyscalls::stat)))

@@ -185,8 +185,15 @@ public final class Agent {
     answer(AgentCall.SELECT, request -> whileMounted(changes::select, request));
     answer(AgentCall.NARROW, request -> whileMounted(copier::narrow, request));
     answer(
-        AgentCall.FINISH_DIRECTORIES, request -> whileMounted(copier::finishDirectories, request));
-    answer(AgentCall.PREPARE, copier::prepare);
+        AgentCall.FINISH_DIRECTORIES,
+        request -> {
+          var reply = whileMounted(copier::finishDirectories, request);
+          work.onDirectoriesFinished();
+          return reply;
+        });
+    answer(
+        AgentCall.PREPARE,
+        request -> UnfinishedDirectories.add(work, request.target(), copier.prepare(request)));
     perform(AgentCall.RESTORE, TreeCopy::restore);
     answer(
         AgentCall.REMOVED_FILES,

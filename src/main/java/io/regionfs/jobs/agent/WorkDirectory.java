@@ -29,6 +29,7 @@ import java.util.UUID;
  * <pre>
  * cluster.json   the {@link ClusterPlan}
  * input.json     the {@link StagedInput}
+ * modes.json     the {@link UnfinishedDirectories}
  * secret
  * spare          room for the last plan, in case other programs fill the disk
  * node, replica  state directories
@@ -49,6 +50,7 @@ public record WorkDirectory(Path path) {
   private static final String PREFIX = "regionfs-up-";
   private static final String PLAN = "cluster.json";
   private static final String INPUT = "input.json";
+  private static final String MODES = "modes.json";
   private static final String SPARE = "spare";
   private static final int SPARE_BYTES = 1 << 20;
   private static final String BOOT = "boot";
@@ -157,6 +159,14 @@ public record WorkDirectory(Path path) {
     return read(INPUT, StagedInput.class).orElse(StagedInput.NONE);
   }
 
+  UnfinishedDirectories unfinished() throws IOException {
+    return read(MODES, UnfinishedDirectories.class).orElse(UnfinishedDirectories.NONE);
+  }
+
+  void onDirectoriesFinished() throws IOException {
+    Files.deleteIfExists(path.resolve(MODES));
+  }
+
   private <T> Optional<T> read(String name, Class<T> type) throws IOException {
     try {
       String text = Files.readString(path.resolve(name));
@@ -176,6 +186,12 @@ public record WorkDirectory(Path path) {
 
   void store(StagedInput input) throws IOException {
     write(INPUT, input);
+  }
+
+  /** Leaves the spare room to the plan. */
+  void store(UnfinishedDirectories directories) throws IOException {
+    byte[] content = Json.write(directories).getBytes(StandardCharsets.UTF_8);
+    DurableFiles.replace(path.resolve(MODES), content, true);
   }
 
   private void write(String name, Object value) throws IOException {
@@ -297,7 +313,7 @@ public record WorkDirectory(Path path) {
     for (Path entry :
         entries(
             "{secret,node,replica,guard-*,restarts-*,"
-                + String.join(",", BOOT, INPUT, SPARE)
+                + String.join(",", BOOT, INPUT, MODES, SPARE)
                 + "}")) {
       delete(entry);
     }
