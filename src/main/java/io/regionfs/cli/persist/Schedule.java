@@ -1,12 +1,16 @@
 package io.regionfs.cli.persist;
 
 import io.regionfs.base.model.CountFormat;
+import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.SizeFormat;
 import io.regionfs.base.model.UserInput;
+import io.regionfs.base.posix.AtSyscalls;
 import io.regionfs.base.posix.Exclusions;
 import io.regionfs.base.posix.RawNames;
+import io.regionfs.base.posix.SystemCallException;
 import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.copy.archive.FileChangedException;
+import io.regionfs.copy.archive.MountAttributes;
 import io.regionfs.copy.archive.Progress;
 import io.regionfs.copy.persist.JobState;
 import io.regionfs.copy.persist.Manifest;
@@ -384,6 +388,9 @@ public final class Schedule implements AutoCloseable {
     if (failure instanceof FileChangedException) {
       return "%s: leave it out with %s, or have the program write a new file and rename it"
           .formatted(failure.getMessage(), output.excludeOption);
+    }
+    if (failure instanceof SystemCallException call && call.errno() == Errno.EIO.code()) {
+      return MountAttributes.reason(AtSyscalls.AT_FDCWD, RawNames.of(directory), call);
     }
     if (failure instanceof IOException io) {
       String cure =
