@@ -274,8 +274,8 @@ def atomic() -> Iterator[None]:
 class TicketWord(regionfs.Word):
     """Remembers what a barrier's arrival has found, which names its round."""
 
-    def _perform(self, operation: int, *arguments: int) -> object:
-        call = super()._perform(operation, *arguments)
+    def _perform(self, operation: int, *arguments: int, **named: int) -> object:
+        call = super()._perform(operation, *arguments, **named)
         if operation == regionfs._ADD_AND_WAIT:
             self.ticket = call.old
         return call
