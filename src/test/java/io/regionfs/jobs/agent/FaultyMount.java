@@ -238,6 +238,7 @@ final class FaultyMount extends FuseStubFS implements AutoCloseable {
 
   @Override
   public void close() {
-    umount();
+    umount(); // only starts fusermount
+    Polling.await(() -> !MountTable.now().contains(mountPoint));
   }
 }

@@ -4,6 +4,7 @@ import static io.regionfs.metadata.state.Tree.ROOT;
 import static io.regionfs.metadata.state.Tree.inode;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.metadata.CommandRevision;
 import io.regionfs.net.rpc.RpcTransport;
 import io.regionfs.proto.BlockedPaths;
 import io.regionfs.proto.ExpireNode;
@@ -26,6 +27,7 @@ class BlockedTreesTest {
   private final Tree tree = new Tree();
 
   BlockedTreesTest() {
+    tree.revision = CommandRevision.LATEST;
     tree.join("a", LIVING);
     tree.join("b", B);
     tree.join("c", C);
