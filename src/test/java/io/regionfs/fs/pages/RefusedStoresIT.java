@@ -40,6 +40,10 @@ class RefusedStoresIT extends SharedCluster {
       assert outcome(os.close, other) is None
       pages.close()
       os.unlink(path)
+      # The kernel reports the last close in the background.
+      while (room := os.statvfs(os.path.dirname(path))).f_bavail < room.f_blocks:
+          assert time.monotonic() < end, "the removed file keeps its quota"
+          time.sleep(0.01)
       with open(path, "wb") as next_file:
           next_file.write(bytes(1 << 20))
       """;
