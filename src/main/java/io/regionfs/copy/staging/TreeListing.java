@@ -87,13 +87,17 @@ public final class TreeListing implements NameFinder.Listener {
   }
 
   /** Returns whether any file may have lost stores. A failure does not keep files from the copy. */
-  private boolean writeBackMappings() throws SystemCallException {
+  private boolean writeBackMappings() {
     try {
       LostStores.writeBackAll(top);
     } catch (IOException e) {
       failures.add("" + e.getMessage());
     }
-    return LostStores.mayExist(top);
+    try {
+      return LostStores.mayExist(top);
+    } catch (SystemCallException e) {
+      return true; // as in a blocked directory, where the walk fails too, and names the host
+    }
   }
 
   private Map<String, String> decideLinks() throws SystemCallException {
