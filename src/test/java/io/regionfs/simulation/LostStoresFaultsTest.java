@@ -101,6 +101,34 @@ class LostStoresFaultsTest extends WorstMoments {
   }
 
   @Test
+  void theHostThatSetsAMarkFailsReadsBeforeTheReplyHasCome() {
+    NodeHost.Node node = start(2).get(0);
+    Program reader = new Program(node);
+    InodeId file = sparseFileUnderQuota(node);
+    try (OpenFile mapped = open(node, file)) {
+      assertThat(reader.read(mapped, BYTES - 8, 8)).containsExactly(0);
+      CompletableFuture<Runnable> lateReply = new CompletableFuture<>();
+      Runnable stop =
+          cluster.network.intercept((call, responder, next) -> {
+            if (call.request().getOperation().getSetXattr().getInode() == file.value()) {
+              next.handle(
+                  call.request(), reply -> lateReply.complete(() -> responder.reply(reply)));
+            } else {
+              next.handle(call.request(), responder);
+            }
+          });
+      var losing = cluster.runInBackground(() -> loseStores(node, mapped));
+      cluster.await(lateReply::isDone, () -> "the file is not marked");
+
+      assertFails(Errno.EIO, () -> reader.read(mapped, BYTES - 8, 8));
+
+      stop.run();
+      lateReply.join().run();
+      cluster.join(losing);
+    }
+  }
+
+  @Test
   void readsOfAnUnmarkedFileNeedNoServiceWhateverIsRecalled() {
     List<NodeHost.Node> nodes = start(2);
     Program reader = new Program(nodes.get(1));

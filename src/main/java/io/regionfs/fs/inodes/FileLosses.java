@@ -11,6 +11,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -69,6 +70,9 @@ public final class FileLosses {
   private final AtomicReference<Knowledge> knowledge =
       new AtomicReference<>(new Knowledge(State.UNBLOCKED, RecallEras.NONE));
 
+  /** The service sends no recall to the node that sets a mark, and its reply may come late. */
+  private final AtomicInteger marksUnderWay = new AtomicInteger();
+
   /** The last failed write-back of which the writers have a notice. */
   private final AtomicReference<@Nullable FsException> noticed = new AtomicReference<>();
 
@@ -112,9 +116,15 @@ public final class FileLosses {
 
   /** A write-back has failed. Returns when other hosts fail, unless the service is silent. */
   public void onStoresLost(FsException why, LossMark mark) {
-    host.marks.mark(id, mark);
-    if (mark.blocksFile()) {
-      knowledge.set(new Knowledge(State.BLOCKED, RecallEras.NONE));
+    int blocks = mark.blocksFile() ? 1 : 0;
+    marksUnderWay.addAndGet(blocks);
+    try {
+      host.marks.mark(id, mark);
+      if (mark.blocksFile()) {
+        knowledge.set(new Knowledge(State.BLOCKED, RecallEras.NONE));
+      }
+    } finally {
+      marksUnderWay.addAndGet(-blocks);
     }
     noticed.set(why);
     notifyWriters(why);
@@ -172,7 +182,7 @@ public final class FileLosses {
   }
 
   private void requireReadable(boolean reachesProgram) {
-    if (blockingMark() != null) {
+    if (marksUnderWay.get() > 0 || blockingMark() != null) {
       if (reachesProgram) {
         host.marks.onReported(id);
       }
