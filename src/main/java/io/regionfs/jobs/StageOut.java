@@ -209,7 +209,7 @@ public final class StageOut {
         one(
             "making directories",
             AgentCall.PREPARE,
-            new StagingMessages.Prepare("" + staging.outside(), needed));
+            new StagingMessages.Prepare(from, "" + staging.outside(), needed));
     say(prepared.remarks());
     addFailures(prepared.failures());
     changed.addAll(prepared.made());

@@ -5,6 +5,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.List;
 import jnr.ffi.LibraryLoader;
 import jnr.ffi.annotations.In;
@@ -38,6 +39,7 @@ public final class AtSyscalls {
   private static final int USUAL_XATTR_BYTES = 2 << 10;
   private static final int MOST_XATTR_BYTES = 64 << 10;
   private static final int MOST_LINK_BYTES = 4096;
+  private static final int MOST_HANDLE_BYTES = 128;
 
   /** Offsets in struct linux_dirent64. Source: getdents64(2). */
   private static final int ENTRY_LENGTH = 16;
@@ -72,6 +74,8 @@ public final class AtSyscalls {
     int utimensat(int directory, @In byte[] path, long times, int flags);
 
     int statx(int directory, @In byte[] path, int flags, int mask, long answer);
+
+    int name_to_handle_at(int directory, @In byte[] path, long handle, long mount, int flags);
 
     long readlinkat(int directory, @In byte[] path, @Out byte[] target, long bytes);
 
@@ -172,6 +176,24 @@ public final class AtSyscalls {
       return FileStat.at(answer);
     } finally {
       RawMemory.free(answer);
+    }
+  }
+
+  /**
+   * The file handle, as text. Unlike an inode number, no later file gets it. Some filesystems have
+   * none. Source: name_to_handle_at(2).
+   */
+  public static String handle(int directory, String path) throws SystemCallException {
+    long mount = RawMemory.allocate(3 * Integer.BYTES + MOST_HANDLE_BYTES);
+    try {
+      long handle = mount + Integer.BYTES; // the length, the type and the bytes
+      RawMemory.putInt(handle, MOST_HANDLE_BYTES);
+      checked(CALLS.name_to_handle_at(directory, bytes(path), handle, mount, 0));
+      byte[] typed = new byte[Integer.BYTES + RawMemory.getInt(handle)];
+      RawMemory.get(handle + Integer.BYTES, typed, 0, typed.length);
+      return HexFormat.of().formatHex(typed);
+    } finally {
+      RawMemory.free(mount);
     }
   }
 

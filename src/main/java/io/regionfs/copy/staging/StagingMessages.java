@@ -120,8 +120,8 @@ public final class StagingMessages {
    */
   public record Selected(List<Item> items, List<String> newer) {}
 
-  /** Asks for directories below a target. */
-  public record Prepare(String target, List<String> directories) {}
+  /** Asks for directories of a source below a target. */
+  public record Prepare(String source, String target, List<String> directories) {}
 
   /**
    * Directories that are ready for their files.

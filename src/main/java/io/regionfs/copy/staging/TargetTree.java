@@ -77,7 +77,7 @@ public final class TargetTree implements AutoCloseable {
     return call.on(place.directory(), place.name());
   }
 
-  String shown(String name) {
+  public String shown(String name) {
     return CopyNotes.shown(top, name);
   }
 
@@ -94,7 +94,7 @@ public final class TargetTree implements AutoCloseable {
   }
 
   /** Empty after any failure. No file may be replaced on the strength of that answer. */
-  Optional<FileStat> findIfReadable(String name) {
+  public Optional<FileStat> findIfReadable(String name) {
     try {
       return find(name);
     } catch (SystemCallException e) {

@@ -193,7 +193,7 @@ public final class Agent {
         });
     answer(
         AgentCall.PREPARE,
-        request -> UnfinishedDirectories.add(work, request.target(), copier.prepare(request)));
+        request -> UnfinishedDirectories.prepare(work, request, progress::incrementAndGet));
     perform(AgentCall.RESTORE, TreeCopy::restore);
     answer(
         AgentCall.REMOVED_FILES,

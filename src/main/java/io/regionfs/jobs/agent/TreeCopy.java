@@ -69,12 +69,6 @@ final class TreeCopy {
         .isPresent();
   }
 
-  StagingMessages.Prepared prepare(StagingMessages.Prepare request) throws SystemCallException {
-    try (TargetTree target = new TargetTree(request.target())) {
-      return target.prepare(request.directories(), () -> progress.accept(1));
-    }
-  }
-
   static void restore(StagingMessages.Restore request) throws IOException {
     try (TargetTree target = new TargetTree(request.target())) {
       target.restore(request.modes());

@@ -133,8 +133,7 @@ class FileServerFaultsIT {
   @Test
   void aDirectoryThatMayHideJournalsFailsTheStageOut() throws Exception {
     server.fail(Call.LIST, "/", Errno.EIO, ALWAYS);
-    var request = new StagingMessages.Prepare("" + mountPoint, List.of());
-    assertThat(new TreeCopy(_ -> {}).prepare(request).failures())
+    assertThat(LocalStaging.prepare(mountPoint, List.of()).failures())
         .singleElement()
         .asString()
         .contains("cannot list");

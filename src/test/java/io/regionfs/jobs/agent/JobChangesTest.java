@@ -167,8 +167,7 @@ class JobChangesTest {
 
     assertThatThrownBy(() -> stageOut(elsewhere)).hasMessageContaining("is no directory");
     StagingMessages.Prepared prepared =
-        copier.prepare(
-            new StagingMessages.Prepare("" + elsewhere, List.of("./latest", "./latest/deep")));
+        LocalStaging.prepare(elsewhere, List.of("./latest", "./latest/deep"));
     assertThat(stageOut(elsewhere)).isEmpty();
 
     assertThat(prepared.remarks()).singleElement().asString().contains("latest.~1~");

@@ -6,6 +6,7 @@ import io.regionfs.copy.staging.RemovedFiles;
 import io.regionfs.copy.staging.Shares;
 import io.regionfs.copy.staging.StagedInput;
 import io.regionfs.copy.staging.StagingMessages;
+import io.regionfs.copy.staging.TargetTree;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -67,7 +68,7 @@ public final class LocalStaging {
         copier
             .narrow(new StagingMessages.Copy("" + from, "" + to, all, true, true, early))
             .remarks());
-    var prepared = copier.prepare(new StagingMessages.Prepare("" + to, tree.directories()));
+    var prepared = prepare(to, tree.directories());
     var known =
         new StagingMessages.Input(
             input.versions(), toSource, tree.links(), prepared.journals(), "" + mount);
@@ -86,6 +87,12 @@ public final class LocalStaging {
     var last = new StagingMessages.Copy("" + from, "" + to, directories, true, true, known);
     copier.finishDirectories(new StagingMessages.Directories(last, prepared.made()));
     return remarks;
+  }
+
+  static StagingMessages.Prepared prepare(Path to, List<String> directories) throws IOException {
+    try (TargetTree target = new TargetTree("" + to)) {
+      return target.prepare(directories, () -> {});
+    }
   }
 
   StagingMessages.Removed applyRemovals(Path to, boolean deletes)
