@@ -190,22 +190,29 @@ public record WorkDirectory(Path path) {
 
   /** Leaves the spare room to the plan. */
   void store(UnfinishedDirectories directories) throws IOException {
-    byte[] content = Json.write(directories).getBytes(StandardCharsets.UTF_8);
-    DurableFiles.replace(path.resolve(MODES), content, true);
+    if (directories.made().isEmpty() && directories.unlocked().isEmpty()) {
+      onDirectoriesFinished();
+    } else {
+      replace(MODES, directories);
+    }
   }
 
   private void write(String name, Object value) throws IOException {
     make(); // again, after a cleaner
-    byte[] content = Json.write(value).getBytes(StandardCharsets.UTF_8);
     try {
-      // After a power failure, an empty file would keep the host from returning.
-      DurableFiles.replace(path.resolve(name), content, true);
+      replace(name, value);
     } catch (IOException e) {
       if (!Files.deleteIfExists(path.resolve(SPARE))) {
         throw e;
       }
-      DurableFiles.replace(path.resolve(name), content, true);
+      replace(name, value);
     }
+  }
+
+  /** Durably: after a power failure, an empty file would keep the host from returning. */
+  private void replace(String name, Object value) throws IOException {
+    byte[] content = Json.write(value).getBytes(StandardCharsets.UTF_8);
+    DurableFiles.replace(path.resolve(name), content, true);
   }
 
   /** Sets room aside, without which a full disk would stop the stage-out. */

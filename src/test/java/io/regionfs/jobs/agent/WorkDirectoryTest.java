@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -22,6 +23,16 @@ class WorkDirectoryTest {
     assertThat(plan.replicaOn("b"))
         .contains(new ClusterPlan.Replica(2, "b", "10.0.0.2:7472", false));
     assertThat(plan.history()).isEqualTo(new ClusterPlan.History(3, 3, 0));
+  }
+
+  @Test
+  void anEmptyRecordOfDirectoriesIsNotStoredAndReplacesTheLastOne(@TempDir Path path)
+      throws IOException {
+    WorkDirectory work = new WorkDirectory(path);
+    work.store(new UnfinishedDirectories("/out", List.of("./new"), List.of(), List.of()));
+    assertThat(work.unfinished().made()).containsExactly("./new");
+    work.store(new UnfinishedDirectories("/out", List.of(), List.of(), List.of()));
+    assertThat(path).isEmptyDirectory();
   }
 
   @Test
