@@ -56,9 +56,18 @@ public final class LostStores {
     }
   }
 
-  /** False if no file of the directory's filesystem has a mark, so that none has to be asked. */
-  public static boolean mayExist(int directory) throws SystemCallException {
-    return AtSyscalls.xattr(directory, ".", MARK) != null;
+  /**
+   * False if no file of the directory's filesystem has a mark, so that none has to be asked.
+   *
+   * @throws IOException naming the host, if the directory is blocked
+   */
+  public static boolean mayExist(int directory) throws IOException {
+    try {
+      return AtSyscalls.xattr(directory, ".", MARK) != null;
+    } catch (SystemCallException e) {
+      throw new IOException(
+          "the directory cannot be read: " + MountAttributes.reason(directory, "", e), e);
+    }
   }
 
   /** For an open regular file. Null if it has no mark. */
@@ -104,7 +113,7 @@ public final class LostStores {
    * The marked files below a directory, sorted. A file that is marked for a lost host, and cannot
    * be read, is not among them: the rules for a lost host apply there.
    */
-  public static Map<String, Loss> below(int root, Exclusions excluded) throws SystemCallException {
+  public static Map<String, Loss> below(int root, Exclusions excluded) throws IOException {
     Map<String, Loss> marked = new LinkedHashMap<>();
     if (mayExist(root)) {
       new NameFinder(root, excluded, new Progress())

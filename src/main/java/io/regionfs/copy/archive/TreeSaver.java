@@ -97,12 +97,8 @@ public final class TreeSaver implements AutoCloseable {
       LostStores.writeBackAll(root);
       this.expectsLostStores = LostStores.mayExist(root);
     } catch (IOException e) {
-      String reason =
-          e instanceof SystemCallException call
-              ? MountAttributes.reason(root, "", call)
-              : e.getMessage();
       LibC.INSTANCE.close(root);
-      throw new IOException(reason, e);
+      throw e;
     }
   }
 

@@ -90,13 +90,10 @@ public final class TreeListing implements NameFinder.Listener {
   private boolean writeBackMappings() {
     try {
       LostStores.writeBackAll(top);
+      return LostStores.mayExist(top);
     } catch (IOException e) {
       failures.add("" + e.getMessage());
-    }
-    try {
-      return LostStores.mayExist(top);
-    } catch (SystemCallException e) {
-      return true; // as in a blocked directory, where the walk fails too, and names the host
+      return true;
     }
   }
 
