@@ -81,6 +81,33 @@ def in_sequence() -> None:
             assert cost.moved <= SIZE + 2 * MIB, cost
 
 
+def in_turns() -> None:
+    """One thread reads 2 to 8 parts of the file in turn, through one descriptor or one mapping."""
+    def scan_parts(take: Callable[[int], bytes]) -> None:
+        for step in range(0, len(model) // streams, STEP):
+            for offset in range(step, len(model), len(model) // streams):
+                assert take(offset) == model[offset:offset + STEP], f'wrong bytes at {offset}'
+
+    def by_read() -> None:
+        scan_parts(lambda offset: os.pread(file, STEP, offset))
+
+    def by_mapping() -> None:
+        with mmap.mmap(file, 0, prot=mmap.PROT_READ) as mapping:
+            scan_parts(lambda offset: mapping[offset:offset + STEP])
+
+    model.extend(model[::-1])
+    make()
+    for streams in 2, 3, 8:
+        for reader in by_read, by_mapping:
+            file = open_cached(os.O_RDONLY)
+            cost = cost_of(reader)
+            os.close(file)
+            print(reader.__name__, streams, cost)
+            # Each stream reads about 2 MiB before its first piece, and may fetch half as much as it has read in vain.
+            assert cost.reads_from_pieces >= cost.reads * 2 / 3, cost
+            assert cost.moved <= len(model) * 3 / 2, cost
+
+
 def write(path: str, offset: int, data: bytes) -> None:
     file = os.open(path, os.O_WRONLY)
     os.pwrite(file, data, offset)

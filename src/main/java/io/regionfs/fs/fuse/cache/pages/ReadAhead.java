@@ -32,6 +32,9 @@ final class ReadAhead {
 
   private static final int MOST_READERS = 64;
 
+  /** A thread can return to so many runs. */
+  private static final int MOST_LEFT_RUNS = 8;
+
   private final Fetchers fetchers;
 
   /** The latest one is last. */
@@ -71,6 +74,15 @@ final class ReadAhead {
 
     Reader(ReadRun run) {
       this.run = run;
+    }
+
+    /** False if only the place of its end is remembered. */
+    boolean goesOn() {
+      return !run.isLeft() || run.isStream();
+    }
+
+    boolean fitsBetterThan(Reader other) {
+      return goesOn() == other.goesOn() ? run.length() > other.run.length() : goesOn();
     }
 
     void drop(Predicate<Held> unwanted) {
@@ -138,27 +150,70 @@ final class ReadAhead {
 
   @GuardedBy("this")
   private Reader readerOf(PageRequest read) {
-    Reader longest = null;
+    Reader found = null;
     for (Reader reader : readers) {
-      if (reader.run.isContinuedBy(read)
-          && (longest == null || reader.run.length() > longest.run.length())) {
-        longest = reader;
+      if (reader.run.isContinuedBy(read) && (found == null || reader.fitsBetterThan(found))) {
+        found = reader;
       }
     }
-    if (longest != null) {
-      readers.remove(longest);
-      readers.add(longest);
-      return longest;
+    if (found != null) {
+      readers.remove(found);
     }
-    end(reader -> reader.run.isOf(read.thread())); // it has gone elsewhere
+    if (found == null || found.run.isLeft()) {
+      leaveRunsOf(read.thread(), found == null);
+    }
+    if (found == null || !found.goesOn()) {
+      ReadRun run = new ReadRun(read.offset(), lastRunBytes, fetchers.buffers.pieceBytes());
+      if (found != null) {
+        run.onReturnTo(found.run);
+      }
+      found = new Reader(run);
+    }
     if (readers.size() == MOST_READERS) {
-      Reader oldest = readers.get(0);
+      Reader oldest =
+          readers.stream().filter(one -> !one.goesOn()).findFirst().orElse(readers.getFirst());
       end(oldest::equals);
     }
-    Reader fresh =
-        new Reader(new ReadRun(read.offset(), lastRunBytes, fetchers.buffers.pieceBytes()));
-    readers.add(fresh);
-    return fresh;
+    readers.add(found);
+    return found;
+  }
+
+  /**
+   * The thread reads elsewhere. Only its streams keep their pieces.
+   *
+   * @param isNewPlace whether it has not returned to an earlier run
+   */
+  @GuardedBy("this")
+  private void leaveRunsOf(int thread, boolean isNewPlace) {
+    boolean readsRecords = false;
+    int left = 0;
+    for (int i = readers.size() - 1; i >= 0; i--) {
+      Reader reader = readers.get(i);
+      if (!reader.run.isOf(thread)) {
+        continue;
+      }
+      if (!reader.run.isStream()) {
+        readsRecords |= tryExpectLengthOf(reader) && isNewPlace;
+        reader.drop(held -> true);
+        if (readsRecords) {
+          reader.run.forgetReturns();
+        }
+      }
+      reader.run.onLeft();
+      if (++left > MOST_LEFT_RUNS) {
+        readers.remove(i).drop(held -> true);
+      }
+    }
+  }
+
+  /** The run is over. Returns false if it was a look at an index, or was left before. */
+  @GuardedBy("this")
+  private boolean tryExpectLengthOf(Reader reader) {
+    boolean counts = reader.goesOn() && reader.run.length() >= fetchers.buffers.pieceBytes();
+    if (counts) {
+      lastRunBytes = reader.run.length();
+    }
+    return counts;
   }
 
   @GuardedBy("this")
@@ -255,9 +310,7 @@ final class ReadAhead {
       if (ended.test(readers.get(i))) {
         Reader reader = readers.remove(i);
         reader.drop(held -> true);
-        if (reader.run.length() >= fetchers.buffers.pieceBytes()) { // not a look at an index
-          lastRunBytes = reader.run.length();
-        }
+        var _ = tryExpectLengthOf(reader);
       }
     }
   }

@@ -12,6 +12,10 @@ package io.regionfs.fs.fuse.cache.pages;
  * program that reads long records at random would waste so much after each. So a run is expected to
  * be as long as the one before it. The window ends there, and beyond that it grows anew.
  *
+ * <p>A thread may read several runs in turn, as the columns of a table. One that it has returned to
+ * {@value #STREAM_RETURNS} times is a <em>stream</em>, and goes on while the thread reads
+ * elsewhere. Any other run begins anew after a return, because random records meet by chance.
+ *
  * <p>Not thread-safe.
  */
 final class ReadRun {
@@ -26,6 +30,7 @@ final class ReadRun {
   private static final int GAP_FRACTION = 8;
 
   private static final int FIRST_DEPTH = 2;
+  private static final int STREAM_RETURNS = 3;
 
   private final int pieceBytes;
   private final long expectedBytes;
@@ -40,6 +45,10 @@ final class ReadRun {
 
   /** That of the last READ. */
   private int thread;
+
+  private int lastLength;
+  private boolean isLeft;
+  private int returns;
 
   ReadRun(long start, long expectedBytes, int pieceBytes) {
     this.start = start;
@@ -56,9 +65,33 @@ final class ReadRun {
     return thread == reader;
   }
 
-  /** Another thread has to come closer, or one that reads at random would take the run over. */
+  /** Whether its thread has read elsewhere since the last READ. */
+  boolean isLeft() {
+    return isLeft;
+  }
+
+  boolean isStream() {
+    return returns >= STREAM_RETURNS;
+  }
+
+  void onLeft() {
+    isLeft = true;
+  }
+
+  /** This run begins where its thread has left an earlier one. */
+  void onReturnTo(ReadRun earlier) {
+    returns = earlier.returns + 1;
+  }
+
+  /** Its thread has turned out to read records, so its returns were chance. */
+  void forgetReturns() {
+    returns = 0;
+  }
+
+  /** A READ from elsewhere has to come closer, or random ones would take the run over. */
   boolean isContinuedBy(PageRequest read) {
-    return Math.abs(read.offset() - end) <= (isOf(read.thread()) ? slack() : 2L * read.length())
+    long near = 2L * (isLeft ? Math.max(read.length(), lastLength) : read.length());
+    return Math.abs(read.offset() - end) <= (isOf(read.thread()) && !isLeft ? slack() : near)
         && skippedBytes() <= slack() + length() / GAP_FRACTION;
   }
 
@@ -67,6 +100,8 @@ final class ReadRun {
     askedBytes += read.length();
     reads++;
     thread = read.thread();
+    lastLength = read.length();
+    isLeft = false;
   }
 
   /** Whether no READ of this run is expected below this offset any more. */

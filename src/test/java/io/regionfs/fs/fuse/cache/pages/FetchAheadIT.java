@@ -5,6 +5,7 @@ import io.regionfs.testing.cluster.SharedCluster;
 import io.regionfs.testing.cluster.Shell;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -38,6 +39,11 @@ class FetchAheadIT extends SharedCluster {
     cluster.exec(1, "setfattr", "-n", "user.regionfs." + attribute, "-v", value, home).succeeded();
     run("in_sequence", attribute + value);
     run("changed_ahead", attribute + value);
+  }
+
+  @Test
+  void eachStreamOfOneThreadIsFetchedAhead() throws Exception {
+    run("in_turns", "");
   }
 
   @ParameterizedTest

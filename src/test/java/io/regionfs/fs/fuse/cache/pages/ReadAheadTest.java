@@ -13,14 +13,19 @@ import io.regionfs.memory.Region;
 import io.regionfs.memory.TransferBuffer;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Collectors;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Counts what readers cost. Each page of the file begins with its offset. */
@@ -29,7 +34,7 @@ class ReadAheadTest {
   private static final int MIB = 1 << 20;
   private static final int READ = 128 << 10;
   private static final long GIB = 1L << 30;
-  private static final int MOST_PIECES = 12;
+  private static final int MOST_PIECES = 32;
 
   private final AtomicInteger buffers = new AtomicInteger();
   private final AtomicInteger fetches = new AtomicInteger();
@@ -208,6 +213,54 @@ class ReadAheadTest {
   void eachOfSeveralReadersHasItsOwnPieces() {
     scanBy(4, 0, GIB / 4);
     assertThat(fetches.get()).isLessThanOrEqualTo(1_200);
+  }
+
+  /** One thread reads columns of 64 MiB in turn, a step of each at a time. */
+  private void scanColumns(int columns, int step) {
+    for (long at = 0; at < 64 * MIB; at += step) {
+      for (int column = 0; column < columns; column++) {
+        scan(column * GIB + at, step, Math.min(step, READ));
+      }
+      environment.pass(Duration.ZERO);
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"2, 128", "3, 32", "4, 1024", "5, 4096", "8, 128"})
+  void eachStreamOfOneThreadHasItsOwnPieces(int streams, int stepKib) {
+    scanColumns(streams, stepKib << 10);
+    long reads = streams * 64L * MIB / Math.min(stepKib << 10, READ);
+    assertThat(fetchers.answeredReads.sum()).isGreaterThan(reads * 3 / 4);
+    assertThat(movedBytes.get()).isLessThanOrEqualTo(streams * (64L + 3) * MIB);
+  }
+
+  @Test
+  void aStreamGoesOnBetweenTheRandomReadsOfItsThread() {
+    Random random = new Random(1);
+    int reads = 64 * MIB / READ;
+    for (int i = 0; i < reads; i++) {
+      read((long) i * READ, READ, 1);
+      read(GIB + (long) PAGE * random.nextInt(1 << 16), PAGE, 1);
+    }
+    assertThat(fetches.get() - reads).isLessThanOrEqualTo(90);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"16, 128, 0", "16, 512, 0", "256, 4096, 30"}) // the waste of neighbours in sequence
+  void randomRecordsThatOftenMeetAreNoStreams(int fileMib, int recordKib, long wastedMib) {
+    size = (long) fileMib * MIB;
+    int record = recordKib << 10;
+    List<Long> offsets =
+        LongStream.range(0, size / record)
+            .map(i -> i * record)
+            .boxed()
+            .collect(Collectors.toList());
+    Random random = new Random(record);
+    for (int epoch = 0; epoch < 10; epoch++) {
+      Collections.shuffle(offsets, random);
+      offsets.forEach(offset -> scan(offset, record, READ));
+    }
+    assertThat(movedBytes.get()).isLessThanOrEqualTo(10 * size + wastedMib * MIB);
   }
 
   @ParameterizedTest
