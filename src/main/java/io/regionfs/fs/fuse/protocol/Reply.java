@@ -181,9 +181,10 @@ public final class Reply implements ReadSink, AutoCloseable {
     RawMemory.putLong(message + Header.UNIQUE, unique);
   }
 
-  /** The bytes at this address are in a buffer that this process has filled, as the staging one. */
-  public void onResident(long address) {
+  /** The bytes at this address were fetched ahead, into a buffer that needs no page fault. */
+  public void onFetchedAhead(long address) {
     residentAddress = address;
+    channel.onFetchedAhead();
   }
 
   @Override

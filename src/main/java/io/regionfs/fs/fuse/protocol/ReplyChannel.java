@@ -10,6 +10,9 @@ public interface ReplyChannel {
    */
   boolean send(long vectors, int count);
 
+  /** The calling thread answers its READ with bytes that were fetched ahead. */
+  default void onFetchedAhead() {}
+
   /**
    * Whether the current request may wait without limit. A channel that it would occupy meanwhile
    * admits only some.

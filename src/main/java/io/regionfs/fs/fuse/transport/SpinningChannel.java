@@ -27,9 +27,8 @@ public final class SpinningChannel extends NonBlockingChannel {
   private static final LibC LIBC = LibC.INSTANCE;
 
   private final int fd;
-  private final boolean parallel =
-      Runtime.getRuntime().availableProcessors() >= LARGE_HOST_PROCESSORS;
-  private final PollingTurn turn = new PollingTurn(parallel);
+  private final boolean parallel;
+  private final PollingTurn turn;
   private final ThreadLocal<Receiver> receivers = ThreadLocal.withInitial(Receiver::new);
 
   /** Parallel receivers share it from before they read a request until that is noted. */
@@ -43,11 +42,17 @@ public final class SpinningChannel extends NonBlockingChannel {
   /** As {@link PollingTurn#taken} needs it, of the last request. */
   private int caller;
 
+  /** The thread whose last READ was answered with bytes that were fetched ahead; otherwise 0. */
+  private volatile int servedAhead;
+
   /** A struct pollfd, for the thread that has the turn. */
   private final long pollfd = RawMemory.allocate(POLLFD_BYTES);
 
   private static final class Receiver {
     boolean hasTurn;
+
+    /** The thread for which it serves a READ that is not known to be fetched ahead; otherwise 0. */
+    int reader;
 
     /** The address of its request while it shares {@link #unnoted}; otherwise 0. */
     long request;
@@ -57,14 +62,29 @@ public final class SpinningChannel extends NonBlockingChannel {
    * @param fd of /dev/fuse; the constructor sets O_NONBLOCK
    */
   public SpinningChannel(int fd) {
+    this(fd, Runtime.getRuntime().availableProcessors() >= LARGE_HOST_PROCESSORS);
+  }
+
+  SpinningChannel(int fd, boolean parallel) {
     super(fd);
     this.fd = fd;
+    this.parallel = parallel;
+    this.turn = new PollingTurn(parallel);
+  }
+
+  /** Whether the calling thread serves its request without having woken another one. */
+  boolean hasTurn() {
+    return receivers.get().hasTurn;
   }
 
   @Override
   @SuppressWarnings("ThreadPriorityCheck") // see where it yields
   public int receive(long address, int capacity) {
     Receiver me = receivers.get();
+    if (me.reader != 0 && me.reader == servedAhead) {
+      servedAhead = 0;
+    }
+    me.reader = 0;
     int waiting = parallel && !me.hasTurn ? tryReceive(me, address, capacity) : DeviceChannel.NONE;
     if (waiting != DeviceChannel.NONE) {
       return waiting;
@@ -80,7 +100,7 @@ public final class SpinningChannel extends NonBlockingChannel {
         return END;
       }
       if (length != DeviceChannel.NONE) {
-        caller = callerOf(address);
+        caller = callerOf(me, address);
         return length;
       }
       waited = false;
@@ -127,12 +147,27 @@ public final class SpinningChannel extends NonBlockingChannel {
     }
   }
 
-  /** Read-ahead and asynchronous I/O name a thread that does not wait for them. */
-  private static int callerOf(long request) {
+  /**
+   * Read-ahead and asynchronous I/O name a thread that does not wait for them, so they can wait for
+   * the network side by side. READs that are fetched ahead gain nothing from a second thread.
+   */
+  private int callerOf(Receiver me, long request) {
     int opcode = RawMemory.getInt(request + Header.OPCODE);
-    return opcode == Opcode.READ || opcode == Opcode.WRITE
-        ? 0
-        : RawMemory.getInt(request + Header.PID);
+    int thread = RawMemory.getInt(request + Header.PID);
+    if (opcode == Opcode.READ) {
+      me.reader = thread;
+      return thread == servedAhead ? thread : 0;
+    }
+    return opcode == Opcode.WRITE ? 0 : thread;
+  }
+
+  @Override
+  public void onFetchedAhead() {
+    Receiver me = receivers.get();
+    if (me.reader != 0) {
+      servedAhead = me.reader;
+      me.reader = 0;
+    }
   }
 
   @Override

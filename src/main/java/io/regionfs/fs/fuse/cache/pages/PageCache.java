@@ -461,7 +461,7 @@ public final class PageCache {
                   region,
                   staging,
                   (address, count) -> {
-                    out.onResident(address);
+                    out.onFetchedAhead(address);
                     sink.accept(address, count);
                   });
     }
