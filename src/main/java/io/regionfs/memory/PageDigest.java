@@ -1,6 +1,7 @@
 package io.regionfs.memory;
 
 import io.regionfs.base.posix.RawMemory;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.zip.CRC32;
@@ -41,6 +42,25 @@ public final class PageDigest {
     low.reset();
     low.update(page);
     return (high.getValue() << Integer.SIZE) | low.getValue();
+  }
+
+  /**
+   * As {@link #of} for consecutive pages, without copying them. The bytes must not change, and must
+   * not be those of a mapped file: a missing page would crash the process.
+   */
+  public void ofBuffer(long address, int bytes, long[] digests) {
+    ByteBuffer all = RawMemory.view(address, bytes);
+    for (int i = 0, at = 0; i < digests.length; i++, at += page.length) {
+      if (at + page.length > bytes) {
+        digests[i] = of(address + at, bytes - at);
+      } else {
+        high.reset();
+        high.update(all.limit(at + page.length).position(at));
+        low.reset();
+        low.update(all.position(at));
+        digests[i] = (high.getValue() << Integer.SIZE) | low.getValue();
+      }
+    }
   }
 
   /** Makes the result of {@link Region#digests} by reading the pages. */

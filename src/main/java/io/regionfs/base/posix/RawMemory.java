@@ -1,5 +1,6 @@
 package io.regionfs.base.posix;
 
+import java.lang.foreign.MemorySegment;
 import java.lang.reflect.Field;
 import java.nio.Buffer;
 import java.nio.ByteBuffer;
@@ -183,6 +184,12 @@ public final class RawMemory {
       throw new IllegalArgumentException("not a direct buffer");
     }
     return UNSAFE.getLong(direct, BUFFER_ADDRESS);
+  }
+
+  /** A direct buffer for this memory, which it does not own. */
+  @SuppressWarnings("restricted")
+  public static ByteBuffer view(long address, int bytes) {
+    return MemorySegment.ofAddress(address).reinterpret(bytes).asByteBuffer();
   }
 
   /** Whether the buffer is the mapping of a file, or a part of one. */

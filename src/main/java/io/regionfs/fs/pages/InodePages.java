@@ -17,7 +17,6 @@ import io.regionfs.memory.TransferBuffer;
 import io.regionfs.memory.WrittenRanges.Range;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
@@ -343,8 +342,7 @@ public final class InodePages {
     long first = range.from() / PAGE;
     long[] made = new long[(int) ((range.to() - 1) / PAGE - first) + 1];
     if (bytes != 0 && range.from() % PAGE == 0) {
-      PageDigest digest = new PageDigest(PAGE);
-      Arrays.setAll(made, i -> digest.of(bytes + (long) i * PAGE, count - (long) i * PAGE));
+      new PageDigest(PAGE).ofBuffer(bytes, count, made);
     }
     putDigests(first, made, now);
   }
