@@ -51,7 +51,9 @@ class SamplesIT extends SharedCluster {
 
   /**
    * The nodes copy a sample out of its keeper's memory, out of the socket, and into the kernel. The
-   * keeper's sendmsg(2) and the program's read(2) make five, but count elsewhere.
+   * keeper's sendmsg(2) and the program's read(2) make five, but count elsewhere. The kernel counts
+   * readv(2), by which the software device receives into a target, but not recv(2), by which it
+   * fills its own buffer. So a fourth copy through that buffer shows as a sum that is too low.
    */
   @Test
   void theNodesCopyARemoteSampleThreeTimesAndALocalOneTwice() throws Exception {

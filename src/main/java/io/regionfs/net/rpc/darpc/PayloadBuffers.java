@@ -3,10 +3,12 @@ package io.regionfs.net.rpc.darpc;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import com.ibm.disni.verbs.IbvMr;
 import com.ibm.disni.verbs.IbvPd;
+import com.ibm.disni.verbs.impl.NatObject;
 import io.regionfs.base.posix.LibC;
 import io.regionfs.net.rpc.Payload;
 import io.regionfs.net.rpc.RpcTransport;
 import io.regionfs.net.verbs.MemlockBudget;
+import io.regionfs.net.verbs.soft.SoftDevice;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -138,7 +140,8 @@ final class PayloadBuffers implements AutoCloseable {
         throw new IOException("errno " + LibC.errno());
       }
       int access = IbvMr.IBV_ACCESS_LOCAL_WRITE | (forTargets ? IbvMr.IBV_ACCESS_REMOTE_WRITE : 0);
-      IbvMr region = domain.regMr(address, capacity, access).execute().free().getMr();
+      int hint = domain instanceof NatObject ? 0 : SoftDevice.NO_SHARED_WORDS;
+      IbvMr region = domain.regMr(address, capacity, access | hint).execute().free().getMr();
       return new Buffer(address, capacity, region);
     } catch (IOException e) {
       LOG.debug("Payloads travel in messages, for lack of registered memory: {}", e.getMessage());

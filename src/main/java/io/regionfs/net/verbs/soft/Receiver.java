@@ -10,9 +10,9 @@ import org.jspecify.annotations.Nullable;
  * their target. All input is checked; input that is not allowed ends the connection. Guarded by the
  * link's receive lock.
  *
- * <p>The payload of a WRITE always goes through the buffer, and is stored in whole words. The
- * kernel would stop wherever a packet ends, and another writer could then come between two parts of
- * a word.
+ * <p>The payload of a WRITE goes through the buffer, and is stored in whole words, unless its
+ * target has {@link SoftDevice#NO_SHARED_WORDS}. The kernel would stop wherever a packet ends, and
+ * another writer could then come between two parts of a word.
  */
 final class Receiver {
   /** Only long WRITEs use more than {@link #FILL_BYTES} of it. */
@@ -49,6 +49,7 @@ final class Receiver {
   private int segmentOffset;
   private int remaining;
   private boolean inFrame;
+  private boolean inWords;
   private int type;
   private int flags;
   private boolean silent;
@@ -71,7 +72,7 @@ final class Receiver {
         pair.lost(0);
         return false;
       }
-      boolean direct = remaining > 0 && target != null && position == limit && type != Wire.WRITE;
+      boolean direct = remaining > 0 && target != null && position == limit && !inWords;
       long n = direct ? scatter(stream) : fill(stream);
       if (n <= 0) {
         return ended(n);
@@ -141,7 +142,7 @@ final class Receiver {
       limit -= position;
       position = 0;
     }
-    int wanted = type == Wire.WRITE ? Math.max(FILL_BYTES, remaining + AHEAD_BYTES) : FILL_BYTES;
+    int wanted = inWords ? Math.max(FILL_BYTES, remaining + AHEAD_BYTES) : FILL_BYTES;
     asked = Math.min(wanted, BUFFER_BYTES) - limit;
     long n = stream.receive(buffer + limit, asked);
     if (n > 0) {
@@ -239,7 +240,7 @@ final class Receiver {
       if (into != null) {
         int missing = Math.min(remaining, into.length[segment] - segmentOffset);
         bytes =
-            type == Wire.WRITE
+            inWords
                 ? wholeWords(into.address[segment] + segmentOffset, missing, bytes)
                 : Math.min(bytes, missing);
         if (bytes == 0 && missing > 0) {
@@ -317,6 +318,8 @@ final class Receiver {
     segment = 0;
     segmentOffset = 0;
     remaining = bytes;
+    SoftMemoryRegion region = into == null || bytes == 0 ? null : into.region[0];
+    inWords = type == Wire.WRITE && (region == null || !region.allows(SoftDevice.NO_SHARED_WORDS));
   }
 
   private void response(long header) {

@@ -24,6 +24,12 @@ public class SoftDevice {
   /** An access flag of this device: the memory is mapped from a file, so pages may be missing. */
   public static final int FILE_PAGES = 1 << 30;
 
+  /**
+   * An access flag of this device: nobody uses the memory while a WRITE arrives, so its words need
+   * not be stored whole. That saves a copy.
+   */
+  public static final int NO_SHARED_WORDS = 1 << 29;
+
   /** Queue pair numbers are unique in the process, whatever device they belong to. */
   private static final AtomicInteger QUEUE_PAIR_NUMBERS = new AtomicInteger(16);
 

@@ -18,7 +18,8 @@ final class SoftRegistration extends SVCRegMr {
           | IbvMr.IBV_ACCESS_REMOTE_WRITE
           | IbvMr.IBV_ACCESS_REMOTE_READ
           | IbvMr.IBV_ACCESS_REMOTE_ATOMIC
-          | SoftDevice.FILE_PAGES;
+          | SoftDevice.FILE_PAGES
+          | SoftDevice.NO_SHARED_WORDS;
   private static final int REMOTE_CHANGES =
       IbvMr.IBV_ACCESS_REMOTE_WRITE | IbvMr.IBV_ACCESS_REMOTE_ATOMIC;
 
