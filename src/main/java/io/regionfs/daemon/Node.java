@@ -1,5 +1,7 @@
 package io.regionfs.daemon;
 
+import io.regionfs.memory.store.files.MemoryDirectory;
+import java.nio.file.Files;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
 import io.regionfs.base.model.Errno;
@@ -446,7 +448,9 @@ public final class Node implements ServingProcess {
       throws IOException {
     LentStatus status = lent.status();
     long files = embedded == null ? status.regions() : embedded.inodes();
-    boolean unsent = JournalReplay.isAnyLeft(NodeCore.journal(directory.options()));
+    boolean unsent =
+        JournalReplay.isAnyLeft(NodeCore.journal(directory.options()))
+            || Files.exists(directory.options().directory().resolve(MemoryDirectory.WRITE_BUFFERS));
     directory.settle(files == 0 && !unsent);
     if (files > 0) {
       KeptFiles kept = new KeptFiles(files, status.allocatedBytes(), directory.base());

@@ -1,5 +1,8 @@
 package io.regionfs.daemon;
 
+import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
+import io.regionfs.memory.parts.WriteBuffers;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.posix.memory.MemoryGroup;
@@ -116,6 +119,7 @@ public final class NodeCore {
   private final RemoteRegions remote;
   private final CompletableFuture<String> replacement = new CompletableFuture<>();
   private @Nullable LentMemory lent;
+  private @Nullable WriteBuffers buffers;
   private @Nullable CachedCopies cached;
   private @Nullable DiskCache disk;
   private @Nullable Home home;
@@ -157,6 +161,9 @@ public final class NodeCore {
     records.keepAppendsIn(base);
     lent.recordAppendsIn(records.appends());
     lent.recordDrainIn(records);
+    Path file = setup.memory.directory().resolve(MemoryDirectory.WRITE_BUFFERS);
+    buffers = new WriteBuffers(environment, file, fabric, session.node(), records.requests());
+    leases.bufferBy(buffers);
     return lent;
   }
 
@@ -220,8 +227,19 @@ public final class NodeCore {
     dispatcher.connectHome(calls);
     replicator.recover();
     home = new Home(replicator, backups, calls, regions, quotas, origins, sealed);
+    WriteBuffers own = closer.add("write buffers", Objects.requireNonNull(buffers));
+    lent.bufferRecalls().reachBy(new BufferHolders(self, metadata, own, copies, this::onLost));
+    own.start(regions, this::onLost);
     closer.add("membership", session);
     closer.add("farewell", sealed::leave);
+  }
+
+  /** As {@link WriteBuffers.LossListener}. */
+  private void onLost(InodeId file, FsException why, boolean marks) {
+    if (!mounted.isDone()) {
+      throw new FsException(Errno.EAGAIN, "the node is starting");
+    }
+    fileSystem().onWritesLost(file, why, marks);
   }
 
   private RemoteRegions impatientRegions(String purpose, Duration limit) {

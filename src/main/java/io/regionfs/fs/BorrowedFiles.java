@@ -135,7 +135,7 @@ final class BorrowedFiles implements AutoCloseable {
     if (metadata.leasedNanos(id) > 0) {
       Attributes leased = metadata.leasedAttributes(id);
       if (leased != null) {
-        inodes.learnWordSize(leased);
+        inodes.learnSettings(leased);
       }
       return null;
     }
@@ -153,7 +153,7 @@ final class BorrowedFiles implements AutoCloseable {
 
   private @Nullable NodeId homeIfWrittenElsewhere(InodeId id) {
     Attributes file = metadata.attributes(id);
-    inodes.learnWordSize(file);
+    inodes.learnSettings(file);
     return file.atHome() && metadata.leasedNanos(id) == 0 ? file.home() : null;
   }
 

@@ -148,6 +148,11 @@ final class FileLocks {
     return !state.equals(HeldLocks.State.NONE);
   }
 
+  /** Whether this host holds a lock on the file, or may lose its locks and its lease soon. */
+  boolean forbidBuffering() {
+    return !table.of(inode).equals(HeldLocks.State.NONE) || !nodeLease.held().getAsBoolean();
+  }
+
   boolean isClosing() {
     return closing;
   }

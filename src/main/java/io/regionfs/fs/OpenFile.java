@@ -31,6 +31,15 @@ public interface OpenFile extends AutoCloseable {
   void write(long offset, TransferBuffer source, int position, int length, boolean append);
 
   /**
+   * As {@link #write}, but the bytes may still be in this host's memory when it returns. Every later
+   * operation of any host sees them all the same. {@link #flush} and {@link #fsync} wait for them.
+   */
+  default void writeBehind(
+      long offset, TransferBuffer source, int position, int length, boolean append) {
+    write(offset, source, position, length, append);
+  }
+
+  /**
    * copy_file_range(2): copies bytes from another open file, or from elsewhere in this one. Returns
    * how many bytes were copied. These are fewer than {@code length} if the source ends before, or
    * if {@code length} is too much for one call. EOPNOTSUPP: the caller has to read and write the

@@ -1,5 +1,8 @@
 package io.regionfs.fs;
 
+import org.slf4j.LoggerFactory;
+import org.slf4j.Logger;
+import io.regionfs.memory.RangeWrite;
 import io.regionfs.base.model.AttributeChange.Kill;
 import io.regionfs.base.model.Caller;
 import io.regionfs.base.model.Errno;
@@ -30,8 +33,8 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An open file whose bytes are a region. There is no write buffer: when a write returns, its bytes
- * are at the home. So flush and fsync only check that the file still exists there.
+ * An open file whose bytes are a region. Flush and fsync wait for the writes that were buffered,
+ * and fsync checks that the file still exists at its home.
  */
 final class RegionFile implements OpenFile {
   /**
@@ -40,6 +43,7 @@ final class RegionFile implements OpenFile {
    */
   private static final long MAX_COPY_BYTES = 64 << 20;
 
+  private static final Logger LOG = LoggerFactory.getLogger(RegionFile.class);
   private static final RegionStat EMPTY = new RegionStat(0, 0, Instant.EPOCH, Instant.EPOCH);
 
   private final OpenInodes.Hold hold;
@@ -51,6 +55,7 @@ final class RegionFile implements OpenFile {
   private final SmallFiles.Reader small;
   private final ExportedFiles.@Nullable Writer writer;
   private final FileLosses losses;
+  private final Buffering buffering = new Buffering();
 
   /** Null unless the file is open for writing. */
   private final FileLosses.@Nullable Writer lossReports;
@@ -101,6 +106,7 @@ final class RegionFile implements OpenFile {
   @Override
   public void read(long offset, int length, TransferBuffer bounceBuffer, ReadSink sink) {
     checkRead(offset, length);
+    long blockings = losses.blockings();
     requireWhole();
     if (mayBeSmall() && small.read(offset, length, bounceBuffer, sink, false)) {
       return;
@@ -111,7 +117,7 @@ final class RegionFile implements OpenFile {
       return;
     }
     try {
-      region.read(offset, length, bounceBuffer, forWords(sink));
+      region.read(offset, length, bounceBuffer, checked(sink, blockings));
     } catch (FsException e) {
       throw explained(e);
     }
@@ -126,6 +132,7 @@ final class RegionFile implements OpenFile {
   public void readPages(
       long offset, int length, TransferBuffer bounceBuffer, FetchedBytes ahead, ReadSink sink) {
     checkRead(offset, length);
+    long blockings = losses.blockings();
     losses.requirePagesReadable(length);
     if (mayBeSmall()
         && hold.inode()
@@ -141,14 +148,20 @@ final class RegionFile implements OpenFile {
     }
     try {
       Range pages = new Range(offset, offset + length);
-      hold.inode().pages().read(region, pages, bounceBuffer, ahead, forWords(sink));
+      hold.inode().pages().read(region, pages, bounceBuffer, ahead, checked(sink, blockings));
     } catch (FsException e) {
       throw explained(e);
     }
   }
 
-  private ReadSink forWords(ReadSink sink) {
-    return hold.inode().wordBytes() > 1 ? new ReadSink.OfWholeWords(sink) : sink;
+  /** The read may have waited for another host's buffer, and that may have turned out to be lost. */
+  private ReadSink checked(ReadSink sink, long blockings) {
+    ReadSink whole =
+        sink.replacedBy((address, count) -> {
+          losses.requireUnblockedSince(blockings);
+          sink.accept(address, count);
+        });
+    return hold.inode().wordBytes() > 1 ? new ReadSink.OfWholeWords(whole) : whole;
   }
 
   /** Whether to try {@link SmallFiles}. An attached region is read without a call. */
@@ -192,23 +205,55 @@ final class RegionFile implements OpenFile {
 
   @Override
   public void write(long offset, TransferBuffer source, int position, int length, boolean append) {
+    write(new RangeWrite(offset, source, position, length), append, false);
+  }
+
+  @Override
+  public void writeBehind(
+      long offset, TransferBuffer source, int position, int length, boolean append) {
+    write(new RangeWrite(offset, source, position, length), append, !locks.holdsAny());
+  }
+
+  private void write(RangeWrite write, boolean append, boolean mayBuffer) {
     requireWritable();
-    OffsetChecks.checkOffset(append ? 0 : offset);
-    OffsetChecks.checkOffset(length);
-    if (length == 0) {
+    OffsetChecks.checkOffset(append ? 0 : write.offset());
+    OffsetChecks.checkOffset(write.length());
+    if (write.length() == 0) {
       return;
     }
     if (!append) {
-      OffsetChecks.checkWrite(offset, length);
+      OffsetChecks.checkWrite(write.offset(), write.length());
     }
     try {
       Region region = hold.inode().regionToChange();
-      if (append) {
-        locks.write(() -> region.append(source, position, length));
+      if (mayBuffer) {
+        region.writeBehind(write, append, buffering);
+      } else if (append) {
+        locks.write(() -> region.append(write.source(), write.position(), write.length()));
       } else {
-        locks.write(() -> region.write(offset, source, position, length));
+        locks.write(() -> write.applyTo(region));
       }
+    } catch (FsException e) {
+      throw explained(e);
+    }
+  }
 
+  /** A dead holder's lock passes on after its lease, and must not leave the file blocked. */
+  private final class Buffering implements Region.Buffering {
+    @Override
+    public boolean isAllowed() {
+      return !locks.forbidBuffering();
+    }
+
+    @Override
+    public boolean isAllowedWithBackups() {
+      return hold.inode().writesBehind();
+    }
+  }
+
+  private void deliver(boolean flushes) {
+    try {
+      hold.inode().deliver(flushes);
     } catch (FsException e) {
       throw explained(e);
     }
@@ -228,6 +273,8 @@ final class RegionFile implements OpenFile {
   public long copyFrom(OpenFile file, long from, long to, long length, TransferBuffer buffer) {
     requireWritable();
     long bytes = Math.min(length, MAX_COPY_BYTES);
+    FileLosses ofSource = file instanceof RegionFile other ? other.losses : losses;
+    long blockings = ofSource.blockings();
     Region source = toCopy(file, from);
     OffsetChecks.checkWrite(to, bytes);
     boolean same = file instanceof RegionFile other && other.hold.inode() == hold.inode();
@@ -245,6 +292,7 @@ final class RegionFile implements OpenFile {
         RegionCopy copy = new RegionCopy(source, target, buffer);
         locks.write(() -> copied.set(copy.copy(from, to, bytes)));
       }
+      ofSource.requireUnblockedSince(blockings);
       return copied.get();
     } catch (FsException e) {
       throw explained(e);
@@ -350,7 +398,23 @@ final class RegionFile implements OpenFile {
 
   @Override
   public void lock(LockRequest request, boolean wait) {
+    boolean takes = request.kind() != LockRequest.Kind.UNLOCK;
+    if (takes) {
+      deliver(false);
+    }
     locks.lock(request, wait, backing() == null);
+    if (takes) {
+      deliverUnderLock();
+    }
+  }
+
+  /** Other threads may have written meanwhile. A failure must not hide that the lock is held. */
+  private void deliverUnderLock() {
+    try {
+      hold.inode().deliver(false);
+    } catch (FsException e) {
+      LOG.debug("The next operation on inode {} fails too: {}", hold.inode().id(), e.getMessage());
+    }
   }
 
   @Override
@@ -400,6 +464,7 @@ final class RegionFile implements OpenFile {
     locks.endPosixLocks(lockOwner);
     if (flags.write()) {
       hold.inode().requireUsable();
+      deliver(true);
       FsException failed = hold.inode().pages().lastFailure();
       if (failed != null
           && !failed.equals(knownFailure)
@@ -416,16 +481,21 @@ final class RegionFile implements OpenFile {
 
   @Override
   public void fsync(boolean dataOnly, int thread, BooleanSupplier mayChange) {
+    deliver(flags.write());
     reportLostStores(thread, mayChange);
     locks.requireKept();
+    long before = losses.blockings();
     Region region = regionIfWritten();
     if (region == null) {
       return;
     }
     try {
-      region.stat();
+      var _ = region.statOfEachPart();
     } catch (FsException e) {
       throw explained(e);
+    }
+    if (losses.wasBlockedSince(before)) { // the stat has found another host's buffer to be lost
+      reportLostStores(thread, mayChange);
     }
   }
 
@@ -492,6 +562,7 @@ final class RegionFile implements OpenFile {
   @Override
   public long seek(long offset, boolean hole) {
     hold.inode().requireUsable();
+    long blockings = losses.blockings();
     requireWhole(); // cp(1) does not read what it takes for a hole
     long size = hold.inode().sizeWithoutHoles();
     if (offset >= 0 && offset < size) {
@@ -505,6 +576,8 @@ final class RegionFile implements OpenFile {
       return region.seek(offset, hole);
     } catch (FsException e) {
       throw explained(e);
+    } finally {
+      losses.requireUnblockedSince(blockings);
     }
   }
 

@@ -29,7 +29,7 @@ import io.regionfs.fs.options.FsOptions;
 import io.regionfs.fs.options.Lifetime;
 import io.regionfs.fs.pages.InodePages;
 import io.regionfs.fs.pages.TwinEvictor;
-import io.regionfs.fs.xattrs.ElementSizeAttribute;
+import io.regionfs.fs.xattrs.InheritedAttributes;
 import io.regionfs.fs.xattrs.ExportAttributes;
 import io.regionfs.fs.xattrs.ExtendedAttributes;
 import io.regionfs.fs.xattrs.HomeAttribute;
@@ -152,7 +152,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
             new ExportAttributes(metadata, self, exporters),
             seals,
             new HomeAttribute(metadata, regions, self, homes),
-            new ElementSizeAttribute(metadata, inodes::learnWordSize),
+            new InheritedAttributes(metadata, this::onSettingChanged),
             regions,
             emptyFiles,
             this::refresh,
@@ -205,6 +205,11 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     return file;
   }
 
+  /** The stat recalls another host's buffer lease, which may depend on the former setting. */
+  private void onSettingChanged(Attributes file) {
+    inodes.learnSettings(attributes.merged(file));
+  }
+
   /** What {@code status} shows; empty if nothing is wrong. */
   public String trouble(Predicate<InodeId> exists) {
     return policy.trouble(exists);
@@ -238,6 +243,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public Attributes setAttributes(InodeId inode, AttributeChange change, Caller caller) {
     try {
+      inodes.deliver(inode);
       return withRoom(directories.told(changeAttributes(inode, change, caller)));
     } catch (FsException e) {
       return directories.change(inode, change, inodes.orStale(inode, e));
@@ -468,6 +474,11 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
     return keptPages;
   }
 
+  /** See {@link OpenInodes#onWritesLost}. */
+  public void onWritesLost(InodeId file, FsException why, boolean marks) {
+    inodes.onWritesLost(file, why, marks);
+  }
+
   /** What keeps the twins of mapped pages. */
   public TwinEvictor twins() {
     return evictor;
@@ -689,6 +700,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public void setXattr(InodeId inode, byte[] name, byte[] value, int flags, Caller caller) {
     try {
+      inodes.deliver(inode);
       xattrs.set(inode, name, value, flags, caller);
     } catch (FsException e) {
       if (ExtendedAttributes.isOwn(name) || !needsCopyUp(inode, e)) {
@@ -704,6 +716,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
   @Override
   public void removeXattr(InodeId inode, byte[] name) {
     try {
+      inodes.deliver(inode);
       xattrs.remove(inode, name);
     } catch (FsException e) {
       if (ExtendedAttributes.isOwn(name) || !needsCopyUp(inode, e)) {

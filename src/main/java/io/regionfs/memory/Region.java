@@ -46,6 +46,54 @@ public interface Region extends AutoCloseable {
    */
   void write(long offset, TransferBuffer source, int position, int length);
 
+  /** Makes writes that do not overlap. The size grows only over bytes that are in place. */
+  default void writeAll(List<RangeWrite> writes) {
+    writes.forEach(write -> write.applyTo(this));
+  }
+
+  /**
+   * As {@link #write} or {@link #append}, but may return before the file's hosts have the bytes.
+   * Every later operation of any host sees them all the same.
+   */
+  default void writeBehind(RangeWrite write, boolean appends, Buffering buffering) {
+    if (appends) {
+      var _ = append(write.source(), write.position(), write.length());
+    } else {
+      write.applyTo(this);
+    }
+  }
+
+  /** What the caller of {@link #writeBehind} knows about the file. */
+  interface Buffering {
+    /** Is asked just before each write is buffered. Does not wait. */
+    boolean isAllowed();
+
+    /** Whether a write may return before the file's backups have it. */
+    boolean isAllowedWithBackups();
+  }
+
+  /**
+   * Returns when the file's hosts have what was written behind. EIO if they cannot be reached. The
+   * writes are then delivered later, if possible.
+   *
+   * @param flushes whether this is for a close or a sync. It then also fails unless the hosts know
+   *     that nothing more is buffered, and the caller has to report writes that were lost
+   */
+  default void deliver(boolean flushes) {}
+
+  /** The lease under which this region was opened. */
+  default BufferLease bufferLease() {
+    throw new FsException(Errno.EOPNOTSUPP, "no writes are buffered here");
+  }
+
+  /** Tells this backup the number of the {@link BufferLease} that its primary has from now on. */
+  default void mirrorBufferLease(long number) {
+    throw new FsException(Errno.EOPNOTSUPP, "this is no backup");
+  }
+
+  /** Another object is about to free memory of the region. Using its keys would break a connection. */
+  default void forgetKeys() {}
+
   /**
    * Writes parts of pages. No other byte changes, nothing is written beyond the end of the file,
    * and the size stays the same. mtime and ctime become the current time.

@@ -39,6 +39,12 @@ public interface Regions extends AutoCloseable {
     return open(inode, home, mayBeNew);
   }
 
+  /** The same for the holder of a {@link BufferLease}, or a host that is about to ask for it. */
+  @MustBeClosed
+  default Region openUnderLease(InodeId inode, NodeId home, long layoutVersion, long lease) {
+    throw new FsException(Errno.EOPNOTSUPP, "no writes are buffered here");
+  }
+
   /**
    * Ends all use of a region under older versions of its file's layout. A backup needs no fence.
    *

@@ -17,12 +17,14 @@ import java.time.Instant;
  *  24  ctime     nanoseconds since 1970, signed
  *  32  allocated bytes of memory that the region holds, written by the home alone
  *  40  state     what the host has to find out about the region after a crash: one of the constants below.
+ *               Bit 7: a host holds a {@link BufferLease}, so the region may lack its writes.
  *               Bits 63..8: the least version of the file's layout under which the region may be used
  *  48  copy      of a copy: the number that its home chose for it. Otherwise not 0 once a host follows the
  *               region's changes: one-sided writers then have to mark its {@link CardTableLayout}
- *  56  wanted    not 0 if the region should have copies: a new process of the home then asks how many.
- *               Bits 63..36 and 35..1 are the number of blocks of 4 KiB and the first one that a host
- *               with an exclusive write lease is writing, or has written last
+ *  56  wanted    bit 0: the region should have copies, so a new process of the home asks how many.
+ *               Bits 63..1 are the number of the {@link BufferLease}. Without one, bits 63..36 and 35..1
+ *               are the number of blocks of 4 KiB and the first one that a host with an exclusive write
+ *               lease is writing, or has written last
  * </pre>
  *
  * <p>While a region is direct, the kernel of the home changes its file without informing any node.
@@ -66,6 +68,9 @@ public final class SlotLayout {
    */
   public static final long UNKNOWN = -1;
 
+  /** The bit of the state word that says that the region has a {@link BufferLease}. */
+  public static final long BUFFERED = 1 << 7;
+
   private static final long NANOS_PER_SECOND = 1_000_000_000L;
   private static final int STATE_BITS = 8;
   private static final int SIZE_BITS = 47;
@@ -80,7 +85,11 @@ public final class SlotLayout {
 
   /** One of {@link #ALONE}, {@link #MOVING}, … */
   public static long stateOf(long stateWord) {
-    return stateWord & ((1 << STATE_BITS) - 1);
+    return stateWord & (BUFFERED - 1);
+  }
+
+  public static boolean isBuffered(long stateWord) {
+    return (stateWord & BUFFERED) != 0;
   }
 
   public static long leastLayoutOf(long stateWord) {

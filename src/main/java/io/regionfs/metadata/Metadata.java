@@ -74,6 +74,12 @@ public interface Metadata extends AutoCloseable {
   String WORD = "regionfs.word";
 
   /**
+   * The extended attribute that lets a write to a replicated file return before its replicas have
+   * it. Its only value is "1". What is made in a directory inherits it.
+   */
+  String WRITE_BEHIND = "regionfs.writebehind";
+
+  /**
    * The extended attribute of a directory that says whether files below it are removed to make
    * room: {@link #EVICT_LRU} or {@link #OFF}. The nearest one counts.
    */
@@ -470,6 +476,14 @@ public interface Metadata extends AutoCloseable {
    * have come back since the list that {@link #node} still uses.
    */
   boolean isKnownToBeAway(NodeId id);
+
+  /**
+   * Whether a node is away, and the service has released it or does not know it. Nobody waits for its
+   * buffered writes any more.
+   */
+  default boolean isReleased(NodeId id) {
+    return false;
+  }
 
   /** Describes the metadata service, for {@code status}. */
   ServiceReport service();

@@ -135,7 +135,8 @@ public final class ProtoConversions {
             message.getAtHome(),
             message.getDataVersion(),
             Math.max(1, message.getWordBytes()),
-            message.getLacksStores()));
+            message.getLacksStores(),
+            message.getWritesBehind()));
   }
 
   private static Attributes.ShownCtime shownCtime(io.regionfs.proto.Attributes message) {

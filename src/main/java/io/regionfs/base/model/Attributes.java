@@ -49,6 +49,7 @@ public record Attributes(
    * @param wordBytes the size of the elements that programs store into a file's mappings; 1 unless
    *     a user has declared it
    * @param lacksStores whether the file has a mark of lost stores that fails its reads
+   * @param writesBehind whether a write may return before the file's backups have it
    */
   public record Storage(
       Layout layout,
@@ -56,9 +57,10 @@ public record Attributes(
       boolean atHome,
       long dataVersion,
       int wordBytes,
-      boolean lacksStores) {
+      boolean lacksStores,
+      boolean writesBehind) {
     public Storage(Layout layout, Seal seal, boolean atHome, long dataVersion) {
-      this(layout, seal, atHome, dataVersion, 1, false);
+      this(layout, seal, atHome, dataVersion, 1, false, false);
     }
 
     public Storage(Layout layout, Seal seal, boolean atHome) {

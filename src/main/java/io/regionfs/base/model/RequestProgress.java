@@ -94,6 +94,9 @@ public interface RequestProgress {
     return 0;
   }
 
+  /** The append is about to enter the buffer of this lease. {@link #done} follows. */
+  default void buffering(long lease, long end) {}
+
   /**
    * The change of a word that a host may have carried out.
    *

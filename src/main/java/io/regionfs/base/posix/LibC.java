@@ -28,6 +28,7 @@ public interface LibC {
   int O_TRUNC = 01000;
   int O_NONBLOCK = 04000;
   int O_APPEND = 02000;
+  int O_DSYNC = 010000;
   int O_DIRECT = Architecture.choose(040000, 0200000);
   int O_DIRECTORY = Architecture.choose(0200000, 040000);
   int O_NOATIME = 01000000;

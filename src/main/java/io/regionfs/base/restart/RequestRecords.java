@@ -1,5 +1,6 @@
 package io.regionfs.base.restart;
 
+import java.util.function.BiFunction;
 import io.regionfs.base.model.AppendIds;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
@@ -49,6 +50,9 @@ public final class RequestRecords {
 
   /** That change has found {@link #OLD_WORD}. */
   private static final long CHANGED_WORD = 7;
+
+  /** An append that ends at {@link #NUMBER} may be in the buffer of the lease {@link #SERIES}. */
+  private static final long BUFFERING = 8;
 
   /** The bits of {@link #NUMBER} above the version have the only home that was tried, or 0. */
   private static final int VERSION_BITS = 40;
@@ -114,6 +118,21 @@ public final class RequestRecords {
         table.set(slot, STATE, UNKNOWN);
       }
     }
+  }
+
+  /**
+   * Decides the inherited appends that may be buffered. Called before any buffer is delivered.
+   *
+   * @param buffers as {@link WriteBufferFile#hasAppend}
+   */
+  public void resolveBuffered(BiFunction<Long, Long, @Nullable Boolean> buffers)
+      throws IOException {
+    resolve(
+        BUFFERING,
+        (lease, end) -> {
+          Boolean isThere = buffers.apply(lease, end);
+          return isThere == null ? Outcome.UNKNOWN : new Outcome(true, isThere, 0);
+        });
   }
 
   /** Decides the inherited commands that the metadata service may have got. */
@@ -220,6 +239,11 @@ public final class RequestRecords {
     @Override
     public void journaling(long journal, long number, long newInode) {
       begin(JOURNALED, newInode, journal, number, 0);
+    }
+
+    @Override
+    public void buffering(long lease, long end) {
+      begin(BUFFERING, 0, lease, end, 0);
     }
 
     private void begin(long next, long newInode, long series, long number, long since) {

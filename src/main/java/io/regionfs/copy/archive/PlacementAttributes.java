@@ -25,6 +25,7 @@ final class PlacementAttributes {
   static final String REPLICAS = "user.regionfs.replicas";
   static final String STRIPE = "user.regionfs.stripe";
   static final String WORD = "user.regionfs.word";
+  static final String WRITE_BEHIND = "user.regionfs.writebehind";
 
   /**
    * It is set after a directory is filled, so that only files that were sealed are sealed again.
@@ -37,10 +38,10 @@ final class PlacementAttributes {
   private static final String STRIPE_COMMENT = "regionfs.stripe=";
   private static final Pattern KIBIBYTES = Pattern.compile("(\\d+x)(\\d{1,9})K");
 
-  private static final List<String> OF_DIRECTORIES = List.of(HOME, REPLICAS, STRIPE, WORD);
+  private static final List<String> OF_DIRECTORIES = List.of(HOME, REPLICAS, STRIPE, WORD, WRITE_BEHIND);
 
   /** A file inherits these from its directory, and can have other values. */
-  static final List<String> INHERITED_BY_FILES = List.of(REPLICAS, WORD);
+  static final List<String> INHERITED_BY_FILES = List.of(REPLICAS, WORD, WRITE_BEHIND);
 
   private PlacementAttributes() {}
 
@@ -49,7 +50,7 @@ final class PlacementAttributes {
     if (stat.isDirectory()) {
       return Stream.concat(OF_DIRECTORIES.stream(), Stream.of(SEALED)).toList();
     }
-    return stat.isFile() ? List.of(REPLICAS, WORD, SEALED) : List.of();
+    return stat.isFile() ? List.of(REPLICAS, WORD, WRITE_BEHIND, SEALED) : List.of();
   }
 
   static List<String> ofDirectories() {

@@ -1,5 +1,6 @@
 package io.regionfs.fs.inodes;
 
+import java.util.concurrent.atomic.AtomicLong;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.model.Attributes;
 import io.regionfs.base.model.Errno;
@@ -73,6 +74,9 @@ public final class FileLosses {
   /** The service sends no recall to the node that sets a mark, and its reply may come late. */
   private final AtomicInteger marksUnderWay = new AtomicInteger();
 
+  /** How often the service has said that the file is blocked. */
+  private final AtomicLong blockings = new AtomicLong();
+
   /** The last failed write-back of which the writers have a notice. */
   private final AtomicReference<@Nullable FsException> noticed = new AtomicReference<>();
 
@@ -110,8 +114,25 @@ public final class FileLosses {
 
   /** The service says that the file is blocked. The caller has the pages dropped. */
   void onBlocked() {
+    blockings.incrementAndGet();
     knowledge.set(new Knowledge(State.BLOCKED, RecallEras.NONE));
     notifyWriters(failure(Errno.EIO));
+  }
+
+  /** To be asked before an operation that may wait for another host's buffered writes. */
+  public long blockings() {
+    return blockings.get();
+  }
+
+  public boolean wasBlockedSince(long before) {
+    return blockings.get() != before;
+  }
+
+  /** EIO if the file has got a mark during that operation. Does not wait. */
+  public void requireUnblockedSince(long before) {
+    if (wasBlockedSince(before)) {
+      throw failure(Errno.EIO);
+    }
   }
 
   /** A write-back has failed. Returns when other hosts fail, unless the service is silent. */
@@ -220,7 +241,7 @@ public final class FileLosses {
   private FsException failure(Errno errno) {
     return new FsException(
         errno,
-        "stores into a mapping of inode %s were lost: write the file anew, or accept it with 'sync FILE'"
+        "writes to inode %s were lost: write the file anew, or accept it with 'sync FILE'"
             .formatted(id));
   }
 

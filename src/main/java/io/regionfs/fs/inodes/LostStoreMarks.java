@@ -93,7 +93,7 @@ public final class LostStoreMarks {
           unreported.add(file);
         }
         metadata.setXattr(file, NAME, wanted.mark.text().getBytes(StandardCharsets.UTF_8), 0);
-        LOG.warn("Inode {} has lost stores into its mapping: {}", file, wanted.mark.text());
+        LOG.warn("Inode {} has lost writes: {}", file, wanted.mark.text());
       }
       metadata.sync(); // the service counts the marks, also those in delegated directories
     } catch (FsException e) {

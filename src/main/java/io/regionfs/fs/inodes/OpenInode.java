@@ -84,6 +84,9 @@ public final class OpenInode {
   /** As last seen. Page faults and write-backs must not wait for the metadata service. */
   private volatile int wordBytes = 1;
 
+  /** As last seen. */
+  private volatile boolean writesBehind;
+
   /** When a program last began to open it, by {@link Environment#nanos}. */
   private volatile long openedAt;
 
@@ -168,7 +171,7 @@ public final class OpenInode {
       Attributes known = told != null ? told : metadata.leasedAttributes(id);
       accessTime.seen(known);
       if (known != null) {
-        learnWordSize(known);
+        learnSettings(known);
         losses.learn(asked, known);
       }
       count(write);
@@ -197,7 +200,7 @@ public final class OpenInode {
         created = true;
         losses.learn(losses.question(), made);
       }
-      learnWordSize(made);
+      learnSettings(made);
       count(write);
       return true;
     } finally {
@@ -695,9 +698,26 @@ public final class OpenInode {
     return wordBytes;
   }
 
-  /** Takes the word size from recent attributes of the file. Needs no lock. */
-  void learnWordSize(Attributes file) {
+  /** Takes the word size and write-behind from recent attributes of the file. Needs no lock. */
+  void learnSettings(Attributes file) {
     wordBytes = file.storage().wordBytes();
+    writesBehind = file.storage().writesBehind();
+  }
+
+  /** See {@link Attributes.Storage#writesBehind}. Asks the service before it says yes. */
+  public boolean writesBehind() {
+    if (writesBehind) {
+      learnSettings(metadata.attributes(id));
+    }
+    return writesBehind;
+  }
+
+  /** As {@link Region#deliver}. Needs no lock. */
+  public void deliver(boolean flushes) {
+    Region attached = region.region();
+    if (attached != null) {
+      attached.deliver(flushes);
+    }
   }
 
   /** The pages that the kernel keeps for mappings. */

@@ -1,5 +1,6 @@
 package io.regionfs.fs.inodes;
 
+import io.regionfs.metadata.LossMark;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.base.model.AttributeChange.Kill;
 import io.regionfs.base.model.Attributes;
@@ -333,11 +334,11 @@ public final class OpenInodes implements AutoCloseable {
     reads.cancel(id);
   }
 
-  /** As {@link OpenInode#learnWordSize}, if this node has the file open. */
-  public void learnWordSize(Attributes file) {
+  /** As {@link OpenInode#learnSettings}, if this node has the file open. */
+  public void learnSettings(Attributes file) {
     OpenInode inode = table.get(file.inode());
     if (inode != null) {
-      inode.learnWordSize(file);
+      inode.learnSettings(file);
     }
   }
 
@@ -424,6 +425,32 @@ public final class OpenInodes implements AutoCloseable {
       inode.losses().onBlocked();
     }
     dropLostPages.accept(id);
+  }
+
+  /**
+   * Buffered writes to a file will never be delivered. Those who have it open here for writing hear
+   * of it at their next close or sync.
+   *
+   * @param marks whether to mark the file. The mark is committed when this returns
+   */
+  public void onWritesLost(InodeId id, FsException why, boolean marks) {
+    if (marks) {
+      losses.marks().mark(id, LossMark.of(why));
+      losses.marks().commitPending();
+      onStoresLost(id);
+    }
+    OpenInode inode = table.get(id);
+    if (inode != null) {
+      inode.pages().onStoresRefused(why);
+    }
+  }
+
+  /** As {@link Region#deliver}, if this node has the file open. */
+  public void deliver(InodeId id) {
+    OpenInode inode = table.get(id);
+    if (inode != null) {
+      inode.deliver(false);
+    }
   }
 
   /** Asks whether the file has lost stores, if this node may have missed that. */

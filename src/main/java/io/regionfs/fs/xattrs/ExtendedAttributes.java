@@ -69,7 +69,7 @@ public final class ExtendedAttributes {
   private final StripeAttribute stripes;
   private final EvictionAttributes eviction;
   private final SealAttribute seals;
-  private final ElementSizeAttribute words;
+  private final InheritedAttributes inherited;
 
   /**
    * @param refresh brings the mappings of a file up to date
@@ -82,7 +82,7 @@ public final class ExtendedAttributes {
       ExportAttributes exports,
       SealAttribute seals,
       HomeAttribute homes,
-      ElementSizeAttribute words,
+      InheritedAttributes inherited,
       Regions regions,
       EmptyFiles emptyFiles,
       Consumer<InodeId> refresh,
@@ -91,7 +91,7 @@ public final class ExtendedAttributes {
     this.exports = exports;
     this.seals = seals;
     this.homes = homes;
-    this.words = words;
+    this.inherited = inherited;
     this.replicas = new ReplicasAttribute(metadata, regions, emptyFiles);
     this.stripes = new StripeAttribute(metadata);
     this.eviction = new EvictionAttributes(metadata);
@@ -114,7 +114,7 @@ public final class ExtendedAttributes {
       case VERSION -> version(inode).getBytes(StandardCharsets.UTF_8);
       case REPLICAS -> replicas.get(inode);
       case STRIPE -> stripes.get(inode);
-      case Metadata.WORD -> words.get(inode);
+      case Metadata.WORD, Metadata.WRITE_BEHIND -> inherited.get(inode, plain(text));
       case Metadata.EVICT, Metadata.TTL, Metadata.PINNED -> eviction.get(inode, plain(text));
       case Metadata.SEALED -> seals.get(inode);
       case Metadata.CACHE -> ProtoConversions.originOf(metadata.xattr(inode, CACHE));
@@ -213,7 +213,8 @@ public final class ExtendedAttributes {
       case HOME -> homes.set(inode, value, flags);
       case REPLICAS -> replicas.set(inode, value, flags);
       case STRIPE -> stripes.set(inode, value, flags);
-      case Metadata.WORD -> words.set(inode, value, flags);
+      case Metadata.WORD -> inherited.setWordSize(inode, value, flags);
+      case Metadata.WRITE_BEHIND -> inherited.setWriteBehind(inode, value, flags);
       case Metadata.EVICT, Metadata.TTL, Metadata.PINNED ->
           eviction.set(inode, plain(text(name)), value, flags, caller);
       case Metadata.SEALED -> seals.set(inode, value);
@@ -229,7 +230,7 @@ public final class ExtendedAttributes {
       case HOME -> homes.remove(inode);
       case REPLICAS -> replicas.remove(inode);
       case STRIPE -> stripes.remove(inode);
-      case Metadata.WORD -> words.remove(inode);
+      case Metadata.WORD, Metadata.WRITE_BEHIND -> inherited.remove(inode, plain(text(name)));
       case Metadata.EVICT, Metadata.TTL, Metadata.PINNED ->
           eviction.remove(inode, plain(text(name)));
       case Metadata.SEALED -> seals.remove(inode);

@@ -1,5 +1,6 @@
 package io.regionfs.memory.parts;
 
+import io.regionfs.memory.BufferLease;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.base.model.AppendIds;
 import io.regionfs.base.model.Attributes;
@@ -58,6 +59,9 @@ public final class ClusterRegions implements Regions {
   private volatile @Nullable SealedCache cache;
   private volatile @Nullable OriginReader originReader;
 
+  /** Null: no writes are buffered. */
+  private volatile @Nullable WriteBuffers buffers;
+
   /** The caller closes the arguments. */
   public ClusterRegions(
       Environment environment, NodeId self, Regions local, Regions remote, Metadata metadata) {
@@ -85,6 +89,14 @@ public final class ClusterRegions implements Regions {
   /** From now on, sealed files are read through this cache. */
   public void cacheBy(SealedCache now) {
     cache = now;
+  }
+
+  void bufferBy(WriteBuffers now) {
+    buffers = now;
+  }
+
+  @Nullable WriteBuffers buffers() {
+    return buffers;
   }
 
   /** For a program without a {@link SealedCache}: the files of caches are read by this. */
@@ -163,19 +175,32 @@ public final class ClusterRegions implements Regions {
     return follow(inode, known, now -> new LayoutRegion(inode, now, open.apply(now), this));
   }
 
+  /** The file for the holder of a {@link BufferLease}. */
+  @MustBeClosed
+  LayoutRegion openUnderLease(InodeId inode, Layout known, long lease) {
+    return follow(
+        inode,
+        known,
+        now -> new LayoutRegion(inode, now, openParts(inode, now, null, lease), this, lease));
+  }
+
   /**
    * The region of a file under one layout. The caller closes it.
    *
    * @param unwritten a layout whose primaries may not have made their regions yet
    */
-  @SuppressWarnings("MustBeClosedChecker") // closed with the result, or here
   Region openParts(InodeId inode, Layout layout, @Nullable Layout unwritten) {
+    return openParts(inode, layout, unwritten, BufferLease.NONE);
+  }
+
+  @SuppressWarnings("MustBeClosedChecker") // closed with the result, or here
+  Region openParts(InodeId inode, Layout layout, @Nullable Layout unwritten, long lease) {
     List<Region> parts = new ArrayList<>();
     try {
       for (ReplicaSet part : layout.parts()) {
         NodeId host = part.primary();
         boolean mayBeNew = unwritten != null && unwritten.roleOf(host) == ReplicaSet.Role.PRIMARY;
-        parts.add(PartFailure.at(parts.size(), () -> openPart(inode, layout, host, mayBeNew)));
+        parts.add(PartFailure.at(parts.size(), () -> lease == BufferLease.NONE ? openPart(inode, layout, host, mayBeNew) : at(host).openUnderLease(inode, host, layout.version(), lease)));
       }
     } catch (RuntimeException e) {
       parts.forEach(Region::close);

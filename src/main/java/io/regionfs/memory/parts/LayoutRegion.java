@@ -1,5 +1,8 @@
 package io.regionfs.memory.parts;
 
+import java.util.Objects;
+import io.regionfs.memory.RangeWrite;
+import io.regionfs.memory.BufferLease;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.FsException;
@@ -62,10 +65,21 @@ public final class LayoutRegion implements Region {
 
   private final FailedSearches failedSearches;
 
+  /** The {@link BufferLease} under which this object reaches the file. */
+  private final long lease;
+
+  /** Null until a write could be buffered. */
+  private volatile @Nullable WriteBehind behind;
+
   private record View(Layout layout, Region region) {}
 
   /** {@link #close} closes the region. */
   LayoutRegion(InodeId inode, Layout layout, Region region, ClusterRegions regions) {
+    this(inode, layout, region, regions, BufferLease.NONE);
+  }
+
+  LayoutRegion(InodeId inode, Layout layout, Region region, ClusterRegions regions, long lease) {
+    this.lease = lease;
     this.inode = inode;
     this.regions = regions;
     this.growing = regions.environment().newLock();
@@ -78,6 +92,25 @@ public final class LayoutRegion implements Region {
   /** Carries out an operation for which no room is made. */
   public <T> T follow(Function<Region, T> operation) {
     return follow(0, 0, operation);
+  }
+
+  /** The same for an operation on each part. */
+  <T> T followParts(Function<Parts, T> operation) {
+    return follow(region -> operation.apply(partsOf(region)));
+  }
+
+  Parts parts() {
+    return partsOf(view.region);
+  }
+
+  private Parts partsOf(Region region) {
+    return region instanceof MultipartRegion several
+        ? several.parts()
+        : new Parts(regions.environment(), view.layout, List.of(region));
+  }
+
+  Layout layout() {
+    return view.layout;
   }
 
   /**
@@ -93,6 +126,7 @@ public final class LayoutRegion implements Region {
    */
   private <T> T follow(
       long offset, long length, boolean writesBack, Function<Region, T> operation) {
+    deliver(false);
     long beganAt = regions.environment().nanos();
     Retry retry = null;
     Growth growth = null;
@@ -123,7 +157,7 @@ public final class LayoutRegion implements Region {
       }
       retry = retry != null ? retry : regions.retry(inode, used);
       Layout tried = next != null ? next : at.layout;
-      if (failed.failure().errno() == Errno.ENOSPC && length > 0) {
+      if (failed.failure().errno() == Errno.ENOSPC && length > 0 && lease == BufferLease.NONE) {
         growth = growth != null ? growth : new Growth(inode, regions, offset, length);
         try {
           next = makeRoom(growth, tried, failed, writesBack);
@@ -173,7 +207,7 @@ public final class LayoutRegion implements Region {
     reopening.lock();
     try {
       if (view.region.equals(failed.region)) {
-        Region region = regions.openParts(inode, layout, null);
+        Region region = regions.openParts(inode, layout, null, lease);
         Instant time = notBefore;
         if (time != null) {
           region.noEarlierThan(time);
@@ -226,6 +260,52 @@ public final class LayoutRegion implements Region {
   @Override
   public void write(long offset, TransferBuffer source, int position, int length) {
     run(offset, length, region -> region.write(offset, source, position, length));
+  }
+
+  @Override
+  public void writeAll(List<RangeWrite> writes) {
+    run(0, 0, region -> region.writeAll(writes));
+  }
+
+  /** A file that is only in this host's memory would gain nothing. */
+  @Override
+  public void writeBehind(RangeWrite write, boolean appends, Buffering buffering) {
+    WriteBuffers buffers = regions.buffers();
+    if (buffers != null && (needsTransfers() || view.layout.wanted() > 1)) {
+      behind(buffers).write(write, appends, buffering);
+    } else {
+      Region.super.writeBehind(write, appends, buffering);
+    }
+  }
+
+  private WriteBehind behind(WriteBuffers buffers) {
+    WriteBehind known = behind;
+    if (known != null) {
+      return known;
+    }
+    synchronized (this) {
+      known = behind != null ? behind : new WriteBehind(inode, this, regions, buffers);
+      behind = known;
+      return known;
+    }
+  }
+
+  @Override
+  public void deliver(boolean flushes) {
+    WriteBehind buffered = behind;
+    if (buffered != null) {
+      buffered.deliver(flushes);
+    }
+  }
+
+  @Override
+  public void forgetKeys() {
+    parts().regions().forEach(Region::forgetKeys);
+  }
+
+  /** As given to {@link #noEarlierThan}. */
+  Instant notBefore() {
+    return Objects.requireNonNullElse(notBefore, Instant.EPOCH);
   }
 
   @Override
@@ -465,7 +545,9 @@ public final class LayoutRegion implements Region {
 
   @Override
   public RegionStat stat() {
-    return follow(Region::stat);
+    WriteBehind buffered = behind;
+    RegionStat known = buffered == null ? null : buffered.stat();
+    return known != null ? known : follow(Region::stat);
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.regionfs.memory.remote;
 
+import io.regionfs.memory.BufferLease;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.memory.Regions;
 import io.regionfs.proto.HomeCall;
@@ -10,10 +11,11 @@ import io.regionfs.proto.HomeCall;
  * @param copy the number of a copy; 0: the region itself
  * @param writeLease the number of the {@link WriteLease} of which the call is a part; 0: of none
  * @param layoutVersion of the file's layout as the caller knows it, or {@link Regions#ANY_LAYOUT}
+ * @param bufferLease the number of the {@link BufferLease} that the caller holds
  */
-record CallTarget(InodeId inode, long copy, long writeLease, long layoutVersion) {
+record CallTarget(InodeId inode, long copy, long writeLease, long layoutVersion, long bufferLease) {
   CallTarget(InodeId inode, long copy, long writeLease) {
-    this(inode, copy, writeLease, Regions.ANY_LAYOUT);
+    this(inode, copy, writeLease, Regions.ANY_LAYOUT, BufferLease.NONE);
   }
 
   HomeCall.Builder call() {
@@ -25,6 +27,6 @@ record CallTarget(InodeId inode, long copy, long writeLease, long layoutVersion)
     if (layoutVersion != Regions.ANY_LAYOUT && !call.hasTrim()) {
       call.setLayoutVersion(layoutVersion);
     }
-    return call.setInode(inode.value()).setCopy(copy).setWriteLease(writeLease);
+    return call.setInode(inode.value()).setCopy(copy).setWriteLease(writeLease).setBufferLease(bufferLease);
   }
 }

@@ -1,5 +1,6 @@
 package io.regionfs.memory.remote;
 
+import com.google.protobuf.UnsafeByteOperations;
 import com.google.protobuf.ByteString;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
@@ -23,6 +24,9 @@ final class ForwardedWriter {
   /** Most bytes that one call writes. An append is always one call, however long. */
   private static final int CHUNK_BYTES = 1 << 20;
 
+  /** The messages of such a call are sent together, so it takes one round trip. */
+  static final int MOST_INLINE_BYTES = 256 << 10;
+
   /** The mask of so many bytes fits one message. */
   private static final int MASKED_BYTES = 192 << 10;
 
@@ -34,7 +38,14 @@ final class ForwardedWriter {
     for (int done = 0; done < length; ) {
       int bytes = Math.min(CHUNK_BYTES, length - done);
       Local part = local.plus(done);
-      store(transfer, Store.newBuilder().setOffset(offset + done), bytes, part);
+      boolean isInline =
+          bytes
+              <= (transfer.region().isWrittenByHome()
+                  ? RemoteAppender.MAX_INLINE_BYTES
+                  : MOST_INLINE_BYTES);
+      HomeReply reply =
+          store(transfer, Store.newBuilder().setOffset(offset + done), bytes, part, isInline);
+      transfer.region().setMayHaveHoles(!reply.getAppend().getHadMemory());
       done += bytes;
     }
   }
@@ -63,7 +74,8 @@ final class ForwardedWriter {
       Store.Builder store = describe(some.from(at)).setOffset(offset + at);
       int bytes = some.last() - at;
       try {
-        store(transfer, store, bytes, local.plus(at));
+        var _ =
+            store(transfer, store, bytes, local.plus(at), bytes <= RemoteAppender.MAX_INLINE_BYTES);
       } catch (FsException e) {
         if (e.errno() != Errno.EAGAIN
             || bytes <= RemoteAppender.MAX_INLINE_BYTES
@@ -85,17 +97,20 @@ final class ForwardedWriter {
         .setMask(ByteString.copyFrom(changed.maskBytes()));
   }
 
-  private static void store(Transfer transfer, Store.Builder store, int bytes, Local local)
+  private static HomeReply store(
+      Transfer transfer, Store.Builder store, int bytes, Local local, boolean isInline)
       throws TransferException, RpcException, InterruptedException {
-    if (bytes <= RemoteAppender.MAX_INLINE_BYTES) {
+    if (isInline) {
       store.setData(copyOf(local, bytes));
     } else {
       store.setToken(stage(transfer, bytes, local)).setLength(bytes);
     }
-    note(transfer.region(), ask(transfer, HomeCall.newBuilder().setStore(store), bytes));
-    if (store.getToken() == 0) {
+    HomeReply reply = ask(transfer, HomeCall.newBuilder().setStore(store), bytes);
+    note(transfer.region(), reply);
+    if (isInline) {
       transfer.traffic().calls().written(bytes);
     }
+    return reply;
   }
 
   private static HomeReply ask(Transfer transfer, HomeCall.Builder call, int bytes)
@@ -138,8 +153,6 @@ final class ForwardedWriter {
   }
 
   static ByteString copyOf(Local local, int length) {
-    byte[] data = new byte[length];
-    RawMemory.get(local.address(), data, 0, length);
-    return ByteString.copyFrom(data);
+    return UnsafeByteOperations.unsafeWrap(RawMemory.bytes(local.address(), length));
   }
 }

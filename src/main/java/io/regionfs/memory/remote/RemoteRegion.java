@@ -1,5 +1,7 @@
 package io.regionfs.memory.remote;
 
+import io.regionfs.memory.RangeWrite;
+import io.regionfs.memory.BufferLease;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.MustBeClosed;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
@@ -87,7 +89,7 @@ final class RemoteRegion implements Region {
    * @param home the host that has the region, or a copy of it
    */
   RemoteRegion(CallTarget target, NodeId home, boolean mayBeNew, RemoteAccess access) {
-    this(target, home, mayBeNew, access, new RemoteWriter(access.homes().environment()));
+    this(target, home, mayBeNew, access, new RemoteWriter(access.homes().environment(), target.bufferLease() == BufferLease.NONE));
   }
 
   private RemoteRegion(
@@ -112,7 +114,7 @@ final class RemoteRegion implements Region {
             access.workspaces(),
             homes.traffic(),
             homes.pace(home));
-    WriteLeases leases = access.leases();
+    WriteLeases leases = target.bufferLease() == BufferLease.NONE ? access.leases() : null;
     this.leased = leases == null ? null : new LeasedWrites(homes.environment(), this, leases);
   }
 
@@ -239,10 +241,24 @@ final class RemoteRegion implements Region {
         home,
         access.giveUpAfter(),
         link -> {
-          try (Transfer transfer = transfers.begin(ensureAttached(link))) {
-            return attempt.with(transfer);
+          try {
+            return once(link, attempt);
+          } catch (Transfer.BufferedException e) {
+            return once(
+                link,
+                transfer -> {
+                  transfer.awaitRecall();
+                  return attempt.with(transfer);
+                });
           }
         });
+  }
+
+  private <T> T once(HomeConnection link, Attempt<T> attempt)
+      throws TransferException, RpcException, InterruptedException {
+    try (Transfer transfer = transfers.begin(ensureAttached(link))) {
+      return attempt.with(transfer);
+    }
   }
 
   /**
@@ -299,6 +315,28 @@ final class RemoteRegion implements Region {
       writer.write(transfer, offset, length, local);
       return true;
     });
+  }
+
+  @Override
+  public void writeAll(List<RangeWrite> writes) {
+    if (writes.size() == 1 || !untilDone(transfer -> writer.tryWriteAll(transfer, writes))) {
+      Region.super.writeAll(writes);
+    }
+  }
+
+  @Override
+  public BufferLease bufferLease() {
+    return new RemoteBufferLease(this);
+  }
+
+  @Override
+  public void mirrorBufferLease(long number) {
+    change(HomeCall.newBuilder().setMirrorBufferLease(number), 0);
+  }
+
+  @Override
+  public void forgetKeys() {
+    forget(0, Long.MAX_VALUE);
   }
 
   @Override

@@ -37,6 +37,7 @@ final class RemoteRegionState {
   private volatile boolean writtenByHome;
   private volatile @Nullable CardTableLayout cards;
   private volatile boolean mayNeedCards;
+  private volatile boolean mayHaveHoles;
 
   /** The host was the home after this {@code Environment.nanos}. */
   private volatile long confirmedAt;
@@ -90,6 +91,15 @@ final class RemoteRegionState {
    */
   boolean isWrittenByHome() {
     return writtenByHome;
+  }
+
+  /** Whether the region had holes below its size when this host last heard of its memory. */
+  boolean mayHaveHoles() {
+    return mayHaveHoles;
+  }
+
+  void setMayHaveHoles(boolean now) {
+    mayHaveHoles = now;
   }
 
   /** For their keys, see {@link Transfer#exposures}. */

@@ -1,5 +1,7 @@
 package io.regionfs.memory.remote;
 
+import io.regionfs.proto.WriteLeaseEnd;
+import io.regionfs.memory.BufferLease;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.base.model.Attributes;
 import io.regionfs.base.model.Errno;
@@ -164,12 +166,18 @@ public final class RemoteRegions implements Regions {
   @Override
   @MustBeClosed
   public Region open(InodeId inode, NodeId home, boolean mayBeNew, long layoutVersion) {
-    RemoteRegion region =
-        new RemoteRegion(new CallTarget(inode, 0, 0, layoutVersion), home, mayBeNew, access);
+    CallTarget target = new CallTarget(inode, 0, 0, layoutVersion, BufferLease.NONE);
+    RemoteRegion region = new RemoteRegion(target, home, mayBeNew, access);
     if (mayBeNew) {
       region.attach(); // so that the home has it when another host asks
     }
     return region;
+  }
+
+  @Override
+  @MustBeClosed
+  public Region openUnderLease(InodeId inode, NodeId home, long layoutVersion, long lease) {
+    return new RemoteRegion(new CallTarget(inode, 0, 0, layoutVersion, lease), home, false, access);
   }
 
   /**
@@ -217,13 +225,10 @@ public final class RemoteRegions implements Regions {
     var _ = ask(host, call.build());
   }
 
-  /**
-   * Ends a write lease that another host has from this home. Returns whether each write under it
-   * has reached all copies.
-   */
-  public boolean recallWriteLease(InodeId inode, NodeId holder, long lease) {
+  /** Recalls a write lease that another host has from this home. */
+  public WriteLeaseEnd recallWriteLease(InodeId inode, NodeId holder, long lease) {
     HomeCall call = about(inode).setRecallWriteLease(lease).build();
-    return ask(holder, call).getWriteLeaseEnd().getComplete();
+    return ask(holder, call).getWriteLeaseEnd();
   }
 
   /** Best effort: the host also finds out by itself that nobody needs the copy. */

@@ -1,5 +1,9 @@
 package io.regionfs.memory.remote;
 
+import java.util.List;
+import java.util.ArrayList;
+import io.regionfs.memory.MappedBuffer;
+import io.regionfs.memory.RangeWrite;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.threads.Environment;
@@ -36,7 +40,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>In a direct region, this host writes one-sided only within the size. If a write would move the
  * end, the home carries it out ({@link ForwardedWriter}). The home also carries out all writes to a
- * region of which other hosts have copies.
+ * region of which other hosts have copies, and small ones that begin beyond the end or in a hole.
  */
 final class RemoteWriter {
   /**
@@ -55,7 +59,7 @@ final class RemoteWriter {
    * While a file grows by sequential writes, this host asks for memory ahead of them: as much as
    * they have written so far, up to this many bytes.
    */
-  static final long MOST_AHEAD = 64L << 20;
+  private static final long MOST_AHEAD = 64L << 20;
 
   static final long DONE = SlotLayout.UNKNOWN;
 
@@ -79,7 +83,13 @@ final class RemoteWriter {
 
   private final Environment environment;
 
-  RemoteWriter(Environment environment) {
+  private final long mostAhead;
+
+  /**
+   * @param asksAhead false if the caller reserves all memory itself
+   */
+  RemoteWriter(Environment environment, boolean asksAhead) {
+    this.mostAhead = asksAhead ? MOST_AHEAD : 0;
     this.environment = environment;
     floor = new AtomicLong(Long.MIN_VALUE);
     alone = false;
@@ -91,6 +101,7 @@ final class RemoteWriter {
    */
   RemoteWriter(RemoteWriter other) {
     environment = other.environment;
+    mostAhead = other.mostAhead;
     floor = other.floor;
     alone = true;
     pieceBytes = other.pieceBytes;
@@ -102,6 +113,10 @@ final class RemoteWriter {
 
   void piecesOf(long bytes) {
     pieceBytes = bytes;
+  }
+
+  long mostAhead() {
+    return mostAhead;
   }
 
   void onAskingAhead() {
@@ -126,6 +141,41 @@ final class RemoteWriter {
       word = write(transfer, word, offset, length, local);
     }
     noteSequence(offset, length);
+  }
+
+  /**
+   * As {@link Region#writeAll}, in as few batches as possible. One attempt.
+   *
+   * @return false if they have to be made one by one
+   */
+  boolean tryWriteAll(Transfer transfer, List<RangeWrite> writes)
+      throws TransferException, RpcException, InterruptedException {
+    long word = transfer.region().sizeWord();
+    if (word == SlotLayout.UNKNOWN) {
+      word = transfer.refresh();
+    }
+    long end = SlotLayout.sizeOf(word);
+    int bytes = 0;
+    List<ExposureMap> maps = new ArrayList<>(writes.size());
+    for (RangeWrite write : writes) {
+      ExposureMap map =
+          write.offset() > end || transfer.region().isWrittenByHome() || transfer.hasLoan()
+              ? null
+              : writable(transfer, write.offset(), write.end(), write.end());
+      if (map == null) {
+        return false;
+      }
+      maps.add(map);
+      end = Math.max(end, write.end());
+      bytes += write.length();
+    }
+    transfer.clear();
+    for (int i = 0; i < writes.size(); i++) {
+      RangeWrite write = writes.get(i);
+      Local local = MappedBuffer.local(write.source(), write.position(), write.length());
+      transfer.store(maps.get(i), write.offset(), write.end(), local);
+    }
+    return finish(transfer, word, end, bytes) == DONE;
   }
 
   /**
@@ -161,7 +211,7 @@ final class RemoteWriter {
     long end = offset + length;
     long word = known;
     boolean moves = SlotLayout.isDirect(word) && end > SlotLayout.sizeOf(word);
-    if (moves || transfer.region().isWrittenByHome()) {
+    if (moves || transfer.region().isWrittenByHome() || isInterleaved(transfer, word, offset, end)) {
       ForwardedWriter.write(transfer, offset, length, local);
       return DONE;
     }
@@ -189,6 +239,22 @@ final class RemoteWriter {
     transfer.clear();
     transfer.store(map, offset, end, local);
     return finish(transfer, word, end, length);
+  }
+
+  /**
+   * Whether a write that continues no sequence needs the home anyway: to clear the gap before it, or
+   * for memory. One call with the bytes then saves all other round trips.
+   */
+  private boolean isInterleaved(Transfer transfer, long word, long offset, long end) {
+    RemoteRegionState region = transfer.region();
+    long size = SlotLayout.sizeOf(word);
+    return !alone
+        && offset != sequentialEnd
+        && end - offset <= ForwardedWriter.MOST_INLINE_BYTES
+        && region.takesMasks()
+        && (offset > size
+            || ((end > size || region.mayHaveHoles())
+                && !region.exposures().covers(offset, end, true)));
   }
 
   /**
@@ -388,7 +454,7 @@ final class RemoteWriter {
 
   private long wantedEnd(long word, long offset, int length) {
     long end = offset + length;
-    long ahead = offset == sequentialEnd ? Math.min(MOST_AHEAD, sequentialBytes) : 0;
+    long ahead = offset == sequentialEnd ? Math.min(mostAhead, sequentialBytes) : 0;
     if (end <= SlotLayout.sizeOf(word) || ahead <= length) {
       return end;
     }

@@ -89,7 +89,7 @@ final class StripeWriter {
     }
     sequenceEnd = write.end();
     Layout layout = write.layout();
-    long ahead = Math.min(RemoteWriter.MOST_AHEAD, write.offset() - sequenceStart);
+    long ahead = Math.min(writer.mostAhead(), write.offset() - sequenceStart);
     if (layout.isStriped()) {
       ahead = Math.min(ahead, MOST_STRIPES_AHEAD * layout.stripeBytes());
     }

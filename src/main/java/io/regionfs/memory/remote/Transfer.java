@@ -1,5 +1,6 @@
 package io.regionfs.memory.remote;
 
+import io.regionfs.memory.BufferLease;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
@@ -70,6 +71,13 @@ final class Transfer implements AutoCloseable {
 
   /** Operations of a batch that are kept free for the cards, the times, the size and the slot. */
   private static final int RESERVED_OPERATIONS = 4;
+
+  /** The slot shows another host's buffer lease, so the attempt may have missed its writes. */
+  static final class BufferedException extends FsException {
+    BufferedException(InodeId inode) {
+      super(Errno.EAGAIN, "another host has buffered writes to file " + inode);
+    }
+  }
 
   /** Begins the transfers of one region. Safe for use by many threads. */
   record Source(
@@ -362,6 +370,11 @@ final class Transfer implements AutoCloseable {
     return ProtoConversions.regionStat(reply.getStat());
   }
 
+  /** Returns when the home has recalled another host's buffer lease. */
+  void awaitRecall() throws TransferException, RpcException, InterruptedException {
+    var _ = sizeWordOf(askStat());
+  }
+
   /** Asks the home for the region's size and times. */
   HomeReply askStat() throws RpcException, InterruptedException {
     return call(HomeCall.newBuilder().setStat(Ping.getDefaultInstance()), 0);
@@ -427,10 +440,16 @@ final class Transfer implements AutoCloseable {
     if (source.target().layoutVersion() < least) {
       throw new NotPrimaryException(inode(), least);
     }
+    if (SlotLayout.isBuffered(slot(SlotLayout.STATE))
+        && source.target().copy() == 0
+        && source.target().bufferLease() == BufferLease.NONE) {
+      throw new BufferedException(inode());
+    }
     seenCopies = SlotLayout.stateOf(slot(SlotLayout.STATE)) != SlotLayout.ALONE;
     long word = slot(SlotLayout.SIZE);
     region.sizeWord(word);
     region.times(slot(SlotLayout.MTIME), slot(SlotLayout.CTIME));
+    region.setMayHaveHoles(slot(SlotLayout.ALLOCATED) < SlotLayout.sizeOf(word));
     return word;
   }
 

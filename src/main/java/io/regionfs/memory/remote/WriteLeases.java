@@ -1,5 +1,7 @@
 package io.regionfs.memory.remote;
 
+import java.util.function.LongPredicate;
+import io.regionfs.memory.parts.WriteBuffers;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
@@ -30,6 +32,9 @@ public final class WriteLeases {
 
   private volatile @Nullable RemoteAccess way;
 
+  /** Recalls a lease under which this host buffers writes. False if it has none with the number. */
+  private volatile LongPredicate buffers = number -> false;
+
   /**
    * @param self the node at which homes call to recall a lease
    */
@@ -39,6 +44,11 @@ public final class WriteLeases {
 
   NodeId self() {
     return self;
+  }
+
+  /** To be called before the first recall arrives. */
+  public void bufferBy(WriteBuffers now) {
+    buffers = now::recall;
   }
 
   /** To be called before {@link #take}. */
@@ -122,6 +132,9 @@ public final class WriteLeases {
    * @throws FsException EAGAIN if that takes long
    */
   public WriteLeaseEnd recall(long number) {
+    if (buffers.test(number)) {
+      return WriteLeaseEnd.newBuilder().setNumber(number).setDelivers(true).build();
+    }
     WriteLease lease = leases.get(number);
     // A former process of this host had an unknown one: nobody knows how far its last write came.
     boolean complete = lease != null && lease.end();

@@ -142,10 +142,10 @@ final class BackupHosts implements AutoCloseable {
 
   /** Takes over the backup of a former primary. Nobody but this primary can change it then. */
   @SuppressWarnings("MustBeClosedChecker") // closed when the backup is given up
-  Adopted adopt(InodeId inode, NodeId host, long size, long stripeBytes) {
+  Adopted adopt(InodeId inode, NodeId host, long size, long stripeBytes, long bufferLease) {
     long number = newNumber();
     AdoptCopy ask =
-        AdoptCopy.newBuilder().setHome(layoutService.self().value()).setSize(size).build();
+        AdoptCopy.newBuilder().setHome(layoutService.self().value()).setSize(size).setBufferLease(bufferLease).build();
     CopyAdopted state = others.adoptCopy(inode, host, number, ask);
     Backup backup =
         new Backup(
@@ -223,7 +223,7 @@ final class BackupHosts implements AutoCloseable {
 
   /** Ends a write lease. Returns whether each write under it has reached all backups. */
   boolean recall(InodeId inode, WriteLeaseHolder.Holder holder) {
-    return others.recallWriteLease(inode, holder.host(), holder.lease());
+    return others.recallWriteLease(inode, holder.host(), holder.lease()).getComplete();
   }
 
   /** Best effort. */

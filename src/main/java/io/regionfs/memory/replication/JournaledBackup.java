@@ -171,6 +171,11 @@ final class JournaledBackup implements Region {
   }
 
   @Override
+  public void mirrorBufferLease(long number) {
+    direct().mirrorBufferLease(number);
+  }
+
+  @Override
   public void allocate(FallocateMode mode, long offset, long length) {
     direct().allocate(mode, offset, length);
   }

@@ -1,5 +1,6 @@
 package io.regionfs.memory.replication;
 
+import io.regionfs.memory.WrittenRanges.Range;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.FsException;
@@ -535,7 +536,8 @@ public final class PrimaryReplica implements ChangeOrder {
           reserved.add(backup);
         }
       } catch (FsException e) {
-        if (e.errno() == Errno.ENOSPC && resync.needsFurtherPart(offset + length)) {
+        boolean isAnswered = region.slot().isBuffered(); // so it is too late to refuse the write
+        if (e.errno() == Errno.ENOSPC && !isAnswered && resync.needsFurtherPart(offset + length)) {
           region.shape().trim();
           at(reserved, other -> other.truncate(region.slot().size()));
           throw e;
@@ -703,6 +705,39 @@ public final class PrimaryReplica implements ChangeOrder {
         new ExtendingWrite(
             extendingWrite.offset(), new PageRuns(0), extendingWrite.end(), extendingWrite.id()),
         address);
+  }
+
+  @Override
+  public boolean replaceBufferLease(long expected, long next) {
+    return change(() -> {
+      if (region.slot().bufferLease() == expected) {
+        atBackups(backup -> backup.mirrorBufferLease(next));
+      }
+      return region.replaceBufferLease(expected, next);
+    });
+  }
+
+  /** A backup stays if it has no room, because the write itself may still find some. */
+  @Override
+  public void reserveAhead(List<Range> ranges) {
+    change(() -> {
+      region.reserveAhead(ranges);
+      for (Backup backup : backups) {
+        try {
+          Uninterrupted.run(() -> reserveAt(backup.region(), ranges));
+        } catch (FsException e) {
+          if (e.errno() == Errno.ENOSPC) {
+            throw e;
+          }
+          giveUp(backup, e);
+        }
+      }
+      reportBackups();
+    });
+  }
+
+  private static void reserveAt(Region backup, List<Range> ranges) {
+    ranges.forEach(range -> backup.reserve(range.from(), range.length()));
   }
 
   /** A word changes here first, which only a region that promises no backups can afford. */

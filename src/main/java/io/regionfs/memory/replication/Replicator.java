@@ -187,6 +187,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
       makeIfUnwritten(hosts.homes().attributes(inode));
     }
     keepLater(inode, number);
+    memory.find(inode).layoutFence().requireUnbuffered(); // later writes have to reach the backups
     if (number <= 1 || isSmall(inode)) {
       try {
         complete(inode, true);
@@ -409,6 +410,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
 
   /** Lets a region have backups, because one of its replicas is about to move. */
   PrimaryReplica forMove(InodeId inode, LentRegion region, int number) {
+    region.layoutFence().requireUnbuffered(); // memory beyond the size does not move
     PrimaryReplica primary = begun(inode, region, number);
     if (primary == null) {
       throw region.slot().isDirect()

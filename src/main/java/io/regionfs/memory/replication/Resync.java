@@ -306,6 +306,9 @@ final class Resync {
                   Long.MAX_VALUE,
                   (from, to) -> one.allocate(FallocateMode.ALLOCATE_KEEP_SIZE, from, to - from));
           one.setModified(region.slot().stat().mtime());
+          if (region.slot().isBuffered()) {
+            one.mirrorBufferLease(region.slot().bufferLease());
+          }
           hosts.passOnAppends(inode, hosts.earlierAppends(region), backup);
         });
     if (primary.backups().contains(backup)) {

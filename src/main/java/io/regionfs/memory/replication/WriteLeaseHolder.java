@@ -75,6 +75,7 @@ public final class WriteLeaseHolder {
     return primary.inOrderKeepingLease(() -> {
       if (primary.isOnlyMoving()
           || !primary.isComplete()
+          || region.slot().isBuffered()
           || (holder != null && !host.equals(holder))) {
         return Grant.NONE;
       }

@@ -80,17 +80,13 @@ final class DataCalls {
   private final LentMemory memory;
   private final RangeCopies copies;
 
-  private final @Nullable WriteLeases leases;
-
   /** Null: this host keeps no cached copies. */
   private volatile @Nullable CacheHandler cache;
 
   /**
    * @param others the regions of other homes; the caller closes them
-   * @param leases that other homes have given this host; null: it takes none
    */
-  DataCalls(LentMemory memory, Regions others, @Nullable WriteLeases leases) {
-    this.leases = leases;
+  DataCalls(LentMemory memory, Regions others) {
     this.memory = memory;
     this.copies = new RangeCopies(memory, others);
   }
@@ -189,17 +185,16 @@ final class DataCalls {
   }
 
   private Reply underLayout(HomeCall call, Supplier<Reply> answer) {
+    boolean meetsBuffer = LeaseCalls.dependsOnBuffer(call) && !call.hasFence(); // checks itself
     LentRegion region =
-        dependsOnLayout(call) ? memory.findOrNull(new InodeId(call.getInode())) : null;
+        dependsOnLayout(call) || meetsBuffer
+            ? memory.findOrNull(new InodeId(call.getInode()))
+            : null;
     if (region == null) {
       return answer.get();
     }
-    LayoutFence.Operations entered = region.layoutFence().enter(call.getLayoutVersion());
-    try {
-      return answer.get();
-    } finally {
-      entered.leave();
-    }
+    long lease = meetsBuffer ? call.getBufferLease() : LayoutFence.ANY_LEASE;
+    return region.layoutFence().pass(LeaseCalls.layoutOf(call), lease, answer);
   }
 
   private Reply drop(InodeId first, List<Long> further) {
@@ -214,7 +209,7 @@ final class DataCalls {
 
   /** A host can always give back what it holds. A fence changes the epoch, which fails a commit. */
   private static boolean dependsOnLayout(HomeCall call) {
-    return call.hasLayoutVersion() && !call.hasCommitAppend() && !call.hasReturnWriteLease();
+    return call.hasLayoutVersion() && !call.hasCommitAppend();
   }
 
   private Reply answerUnfenced(
@@ -253,31 +248,11 @@ final class DataCalls {
               ? HomeReplies.UNWRITTEN
               : HomeReplies.stat(findAsHome(call), inode, call.getChangesSince());
       case EXPOSE -> expose(find(call), call, caller, access);
-      case TAKE_WRITE_LEASE -> {
-        TakeWriteLease ask = call.getTakeWriteLease();
-        PrimaryReplica primary = PrimaryReplica.of(find(call));
-        yield HomeReplies.writeLease(
-            primary == null
-                ? WriteLeaseHolder.Grant.NONE
-                : primary
-                    .writer()
-                    .lend(new WriteLeaseHolder.Holder(new NodeId(ask.getNode()), ask.getNumber())));
-      }
       case EQUAL_BACKUPS -> {
         PrimaryReplica primary = PrimaryReplica.of(find(call));
         List<Backup> equal = primary == null ? List.of() : primary.equalBackups();
         yield HomeReplies.writeLease(new WriteLeaseHolder.Grant(equal, false));
       }
-      case RETURN_WRITE_LEASE -> {
-        PrimaryReplica primary = PrimaryReplica.of(find(call));
-        if (primary != null) {
-          WriteLeaseEnd end = call.getReturnWriteLease();
-          primary.writer().returned(end.getNumber(), end.getComplete());
-        }
-        yield HomeReplies.DONE;
-      }
-      case RECALL_WRITE_LEASE ->
-          HomeReplies.writeLeaseEnd(leases().recall(call.getRecallWriteLease()));
       default -> answer(call, caller, inode, find(call));
     };
   }
@@ -305,13 +280,6 @@ final class DataCalls {
     LentRegion region = find(call);
     region.changes().requireHome();
     return region;
-  }
-
-  private WriteLeases leases() {
-    if (leases == null) {
-      throw new FsException(Errno.EOPNOTSUPP, "this host takes no write leases");
-    }
-    return leases;
   }
 
   private Reply answer(HomeCall call, NodeId caller, InodeId inode, LentRegion region) {
@@ -593,6 +561,7 @@ final class DataCalls {
     Store ask = call.getStore();
     AppendLog log = logFor(call);
     long offset = ask.getOffset();
+    boolean hadMemory = false;
     if (ask.getEnd() != 0) {
       offset = extend(region, caller, ask, length, source, log);
     } else if (ask.getAppend()) {
@@ -602,10 +571,11 @@ final class DataCalls {
     } else {
       OffsetChecks.checkWrite(offset, length);
       if (length > 0) {
+        hadMemory = region.hasMemory(offset, length);
         region.changes().write(offset, length, source);
       }
     }
-    return HomeReplies.stored(offset, region.slot().sizeWord().get());
+    return HomeReplies.stored(offset, region.slot().sizeWord().get(), hadMemory);
   }
 
   private static void overwrite(

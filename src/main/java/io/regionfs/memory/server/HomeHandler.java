@@ -44,6 +44,7 @@ import org.slf4j.LoggerFactory;
  *       may be waiting for this one in the same way.
  *   <li>Recalls of write leases too, because they wait for a write of this host.
  *   <li>Steps of moves too, so that forwarded writes do not wait for them.
+ *   <li>A call that meets a buffer lease waits for the recall without a thread.
  *   <li>All other calls are answered in a few more threads.
  * </ul>
  *
@@ -57,6 +58,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
   private final Environment environment;
   private final DataCalls calls;
   private final WordCalls words;
+  private final LeaseCalls leaseCalls;
   private final ReplicationCalls replicationCalls;
   private final AdminCalls adminCalls;
   private final LoadCalls loadCalls;
@@ -105,7 +107,8 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
     recalls = new CallQueue(environment, "lease-recall");
     moves = new CallQueue(environment, "hand-over");
 
-    calls = new DataCalls(memory, others, leases);
+    calls = new DataCalls(memory, others);
+    leaseCalls = new LeaseCalls(memory, leases);
     words = new WordCalls(memory);
     memory.wordWatches().reportFilesTo(this::writeBackForWaiters);
     replicationCalls = new ReplicationCalls(memory, replication);
@@ -203,6 +206,9 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
             ? mapped.onAttaching(new InodeId(call.getInode()))
             : null;
     if (ready == null || ready.isDone()) {
+      ready = leaseCalls.recallFor(call);
+    }
+    if (ready == null || ready.isDone()) {
       dispatch(request, responder);
     } else {
       var _ =
@@ -265,6 +271,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
           ALLOCATE,
           FENCE,
           CHANGE_WORD,
+          TAKE_WRITE_LEASE,
           RECALL_WRITE_LEASE ->
           changeOnce(request, responder, responder::reply);
       case USE_WORD -> useWord(request, responder);
@@ -358,6 +365,9 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
       }
       if (WordCalls.answers(call)) {
         return words.answer(call);
+      }
+      if (LeaseCalls.answers(call)) {
+        return leaseCalls.answer(call);
       }
       if (AdminCalls.answers(call)) {
         return adminCalls.answer(call);

@@ -1,5 +1,7 @@
 package io.regionfs.memory.server;
 
+import io.regionfs.proto.ReservedAhead;
+import io.regionfs.memory.BufferLease;
 import com.google.errorprone.annotations.CheckReturnValue;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
@@ -154,6 +156,26 @@ final class HomeReplies {
     return reply(HomeReply.newBuilder().setWriteLease(lease));
   }
 
+  /**
+   * @param granted null: the lease is refused
+   */
+  static Reply buffering(InodeId inode, @Nullable RegionStat granted) {
+    WriteLease.Builder lease = WriteLease.newBuilder();
+    if (granted != null) {
+      lease.setBuffers(ProtoConversions.settle(inode, granted));
+    }
+    return reply(HomeReply.newBuilder().setWriteLease(lease));
+  }
+
+  static Reply reservedAhead(BufferLease.Reserved reserved) {
+    return reply(
+        HomeReply.newBuilder()
+            .setReserved(
+                ReservedAhead.newBuilder()
+                    .setHeld(WrittenRanges.message(reserved.held()))
+                    .setFresh(WrittenRanges.message(reserved.fresh()))));
+  }
+
   static Reply writeLeaseEnd(WriteLeaseEnd end) {
     return reply(HomeReply.newBuilder().setWriteLeaseEnd(end));
   }
@@ -230,10 +252,10 @@ final class HomeReplies {
                     .setLeastLayout(region.slot().leastLayout())));
   }
 
-  static Reply stored(long offset, long sizeWord) {
-    return reply(
-        HomeReply.newBuilder()
-            .setAppend(AppendReply.newBuilder().setOffset(offset).setSizeWord(sizeWord)));
+  static Reply stored(long offset, long sizeWord, boolean hadMemory) {
+    AppendReply.Builder stored =
+        AppendReply.newBuilder().setOffset(offset).setSizeWord(sizeWord).setHadMemory(hadMemory);
+    return reply(HomeReply.newBuilder().setAppend(stored));
   }
 
   static Reply staged(BounceBuffers.Stage stage) {

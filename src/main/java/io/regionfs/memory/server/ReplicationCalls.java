@@ -1,5 +1,6 @@
 package io.regionfs.memory.server;
 
+import io.regionfs.proto.CopyAdopted;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.memory.OffsetChecks;
@@ -51,11 +52,13 @@ record ReplicationCalls(LentMemory memory, Supplier<Replicator> replication) {
       case ADOPT_COPY -> {
         AdoptCopy ask = call.getAdoptCopy();
         OffsetChecks.checkSize(ask.getSize());
-        return HomeReplies.adopted(
+        CopyAdopted adopted =
             replication
                 .get()
                 .incoming()
-                .adoptBackup(inode, call.getCopy(), new NodeId(ask.getHome()), ask.getSize()));
+                .adoptBackup(inode, call.getCopy(), new NodeId(ask.getHome()), ask.getSize());
+        memory.heldCopies().find(inode, call.getCopy()).setBufferLease(ask.getBufferLease());
+        return HomeReplies.adopted(adopted);
       }
       case RENUMBER_COPY ->
           memory.heldCopies().renumber(inode, call.getCopy(), call.getRenumberCopy());

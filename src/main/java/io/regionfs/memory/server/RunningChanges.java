@@ -74,6 +74,7 @@ final class RunningChanges {
               CHANGE_WORD,
               FIND_WORD_CHANGE ->
               true;
+          case TAKE_WRITE_LEASE, RETURN_WRITE_LEASE -> call.getBufferLease() != 0;
           case USE_WORD -> call.getUseWord().hasChange();
           default -> false; // the others follow one of these
         };

@@ -70,18 +70,14 @@ final class WordCalls implements AutoCloseable {
   }
 
   private long use(LentRegion region, WordCall call, HomeCall message) {
-    LayoutFence.Operations entered = region.layoutFence().enter(layoutOf(message));
-    try {
-      return call.change() == null
-          ? region.words().load(call)
-          : memory.appends().changeWord(region, call);
-    } finally {
-      entered.leave();
-    }
-  }
-
-  private static long layoutOf(HomeCall message) {
-    return message.hasLayoutVersion() ? message.getLayoutVersion() : Regions.ANY_LAYOUT;
+    return region
+        .layoutFence()
+        .pass(
+            LeaseCalls.layoutOf(message),
+            () ->
+                call.change() == null
+                    ? region.words().load(call)
+                    : memory.appends().changeWord(region, call));
   }
 
   /** Sends the result of {@link #answer}, after the wait that the call asks for. */
@@ -93,7 +89,7 @@ final class WordCalls implements AutoCloseable {
     InodeId inode = new InodeId(message.getInode());
     LentRegion region = memory.findOrNull(inode);
     if (region != null) {
-      return region.words().watched(call, layoutOf(message));
+      return region.words().watched(call, LeaseCalls.layoutOf(message));
     }
     return new WordWatches.Word(
         inode,

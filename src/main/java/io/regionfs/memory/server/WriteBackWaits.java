@@ -10,7 +10,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 
 /**
- * Lets calls wait for write-backs of {@link MappedFiles}. A caller takes silence for a lost message
+ * Lets calls wait for write-backs of {@link MappedFiles} and for recalls of buffers. A caller takes silence for a lost message
  * and gives up its connection, so it gets EAGAIN before its deadline. Thread-safe, without locks.
  */
 final class WriteBackWaits {
@@ -34,7 +34,7 @@ final class WriteBackWaits {
         .completeAfter(writeBack.thenApply(done -> true), HELD, false)
         .thenAccept(inTime -> {
           if (!inTime) {
-            throw new FsException(Errno.EAGAIN, "the home is writing back mapped pages");
+            throw new FsException(Errno.EAGAIN, "the home awaits mapped pages or buffered writes");
           }
         });
   }

@@ -245,4 +245,9 @@ public final class AppendLock {
     }
     takenAtNanos = environment.nanos();
   }
+
+  /** Whether a thread or another host has the turn. */
+  synchronized boolean isTaken() {
+    return taken;
+  }
 }

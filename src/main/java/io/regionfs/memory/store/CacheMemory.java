@@ -63,7 +63,8 @@ final class CacheMemory implements AutoCloseable {
             host.atomics(),
             host.loopback(),
             host.leftMappings(),
-            host.watches());
+            host.watches(),
+            host.bufferRecalls());
   }
 
   boolean has(LentRegion region) {

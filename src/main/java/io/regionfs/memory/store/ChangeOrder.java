@@ -1,5 +1,7 @@
 package io.regionfs.memory.store;
 
+import java.util.List;
+import io.regionfs.memory.WrittenRanges.Range;
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.memory.ChangedBytes;
@@ -27,6 +29,10 @@ public interface ChangeOrder {
   void allocate(FallocateMode mode, long offset, long length);
 
   void setModified(Instant mtime);
+
+  boolean replaceBufferLease(long expected, long next);
+
+  void reserveAhead(List<Range> ranges);
 
   long changeWord(WordCall call, LentWords.Journal journal);
 

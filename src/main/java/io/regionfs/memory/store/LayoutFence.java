@@ -1,5 +1,10 @@
 package io.regionfs.memory.store;
 
+import org.jspecify.annotations.Nullable;
+import java.util.function.Supplier;
+import io.regionfs.memory.SlotLayout;
+import io.regionfs.memory.Regions;
+import io.regionfs.memory.BufferLease;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
@@ -21,6 +26,8 @@ import java.util.concurrent.atomic.AtomicLong;
  *       like a hole here.
  *   <li>After a {@linkplain AppendLock broken turn}, whose holder may still write.
  * </ul>
+ *
+ * <p>It also keeps everybody but the holder away from a region that has a {@link BufferLease}.
  */
 public final class LayoutFence {
   private static final long DRAIN_NANOS = TimeUnit.SECONDS.toNanos(3);
@@ -38,12 +45,15 @@ public final class LayoutFence {
   /** Nobody reads or changes the region under an older version. */
   private final AtomicLong inForce;
 
+  /** In place of a lease, for an operation that buffered writes do not concern. */
+  public static final long ANY_LEASE = -1;
+
   /** Operations that are in progress. */
-  public static final class Operations {
+  private static final class Operations {
     private final AtomicInteger count = new AtomicInteger();
 
     /** One of them has ended. */
-    public void leave() {
+    void leave() {
       count.decrementAndGet();
     }
   }
@@ -56,21 +66,61 @@ public final class LayoutFence {
   /**
    * Begins an operation of a caller that knows this version. The caller then leaves the result.
    *
-   * @throws NotPrimaryException if the version is too old
+   * @param lease the {@link BufferLease} that the caller holds
+   * @throws FsException {@link NotPrimaryException} if the version is too old; ENOLCK if the lease
+   *     has ended; as {@link BufferRecalls} says if another host has one
    */
-  public Operations enter(long version) {
+  private Operations enter(long version, long lease) {
     Operations entered = running;
     entered.count.incrementAndGet();
     if (!entered.equals(running)) { // a fence may have found them ended already
       entered.leave();
-      return enter(version);
+      return enter(version, lease);
     }
-    long least = region.slot().leastLayout();
-    if (version < least) {
+    try {
+      long least = region.slot().leastLayout();
+      if (version < least) {
+        throw new NotPrimaryException(region.lentSlot().inode(), least);
+      }
+      requireLease(lease);
+      return entered;
+    } catch (FsException e) {
       entered.leave();
-      throw new NotPrimaryException(region.lentSlot().inode(), least);
+      throw e;
     }
-    return entered;
+  }
+
+  /** Carries out an operation of a caller without a buffer lease. */
+  public <T extends @Nullable Object> T pass(long version, Supplier<T> operation) {
+    return pass(version, BufferLease.NONE, operation);
+  }
+
+  /** Carries out an operation between {@link #enter} and its end. */
+  public <T extends @Nullable Object> T pass(long version, long lease, Supplier<T> operation) {
+    Operations entered = enter(version, lease);
+    try {
+      return operation.get();
+    } finally {
+      entered.leave();
+    }
+  }
+
+  /** Fails as {@link #enter} does if anybody has a buffer lease. */
+  public void requireUnbuffered() {
+    requireLease(BufferLease.NONE);
+  }
+
+  private void requireLease(long lease) {
+    if (lease == ANY_LEASE || region.slot().bufferLease() == lease) {
+      return;
+    }
+    if (region.slot().state() == SlotLayout.IS_COPY || region.lentSlot().hasEnded()) {
+      region.requireOnArrival(); // otherwise a backup, which nobody reads while the file is written
+    } else if (lease == BufferLease.NONE) {
+      throw region.context().bufferRecalls().refusal(region);
+    } else {
+      throw new FsException(Errno.ENOLCK, "the write lease of file " + region.inode() + " is void");
+    }
   }
 
   /**
@@ -82,7 +132,8 @@ public final class LayoutFence {
   void raise(long version) {
     try {
       requireNotPassedThrough();
-      if (!region.slot().raiseLeastLayout(version)) {
+      // A further part would lack the lease. A grant waits for this step, and then finds the fence.
+      if (!pass(Regions.ANY_LAYOUT, () -> region.slot().raiseLeastLayout(version))) {
         throw new FsException(Errno.ESTALE, "another host is changing the file's layout");
       }
       enforce(version);
@@ -110,7 +161,8 @@ public final class LayoutFence {
     return List.copyOf(earlier);
   }
 
-  private void awaitEarlierOperations() {
+  /** EBUSY if one of them does not end. */
+  void awaitEarlierOperations() {
     Environment environment = region.context().environment();
     long start = environment.nanos();
     for (Operations operations : beginCounting()) {

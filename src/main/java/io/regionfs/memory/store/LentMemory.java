@@ -217,7 +217,8 @@ public final class LentMemory implements Regions {
               fabric.limits().atomics(),
               loopback,
               new LingeringMappings(environment),
-              new WordWatches(environment));
+              new WordWatches(environment),
+              new BufferRecalls(environment));
       SpareRegions spare = new SpareRegions(options, fabric, host);
       LentMemory memory = new LentMemory(directory, slots, host, spare, fabric, buffers);
       memory.recover(options.files());
@@ -270,7 +271,7 @@ public final class LentMemory implements Regions {
       if (hasFile && region.recover()) {
         stillUsed.add(inode);
       }
-
+      host.bufferRecalls().onChanged(region);
       regions.put(inode, region);
     }
     withFile.removeAll(regions.keySet());
@@ -343,6 +344,10 @@ public final class LentMemory implements Regions {
 
   public WordWatches wordWatches() {
     return host.watches();
+  }
+
+  public BufferRecalls bufferRecalls() {
+    return host.bufferRecalls();
   }
 
   public AppendLog appends() {
@@ -495,6 +500,12 @@ public final class LentMemory implements Regions {
   }
 
   @Override
+  @MustBeClosed
+  public Region openUnderLease(InodeId inode, NodeId home, long layoutVersion, long lease) {
+    return LocalRegion.patient(find(inode), traffic, appends, layoutVersion).underLease(lease);
+  }
+
+  @Override
   public long fence(InodeId inode, NodeId host, long layoutVersion) {
     if (!held.has(inode)) { // a backup that is promoted later changes the layout's version
       find(inode).layoutFence().raise(layoutVersion);
@@ -509,12 +520,14 @@ public final class LentMemory implements Regions {
 
   @Override
   public RegionStat stat(InodeId inode, NodeId home) {
-    return find(inode).stat();
+    LentRegion region = find(inode);
+    region.awaitRecall();
+    return region.layoutFence().pass(ANY_LAYOUT, region::stat);
   }
 
   @Override
   public RegionStat confirmedStat(InodeId inode, NodeId home) {
-    return new LocalRegion(find(inode)).stat();
+    return LocalRegion.patient(find(inode), traffic, appends, ANY_LAYOUT).stat();
   }
 
   @Override
@@ -672,6 +685,7 @@ public final class LentMemory implements Regions {
           regions.put(inode, region);
           departures.remove(inode);
           host.allowances().onPromoted(region.lentSlot());
+          host.bufferRecalls().onChanged(region);
         };
     return held.<@Nullable LentRegion>underLock(() -> held.promote(inode, seen, host, publish));
   }
@@ -957,6 +971,7 @@ public final class LentMemory implements Regions {
     }
     closed = true;
     cleaners.close();
+    host.bufferRecalls().close();
     hugePages.close();
     host.allowances().close();
     host.leftMappings().close();

@@ -1,5 +1,8 @@
 package io.regionfs.memory.store;
 
+import io.regionfs.memory.BufferLease;
+import java.util.function.BiConsumer;
+import io.regionfs.memory.WrittenRanges.Range;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.ExtentSet;
 import io.regionfs.base.model.FsException;
@@ -244,6 +247,7 @@ public final class LentRegion {
           || size > most
           || (size > 0 && memory.hasNoFile())
           || lock.refusesEverything()
+          || slot.isBuffered()
           || !changes.mayBeRead()) {
         return -1;
       }
@@ -339,7 +343,7 @@ public final class LentRegion {
             });
   }
 
-  boolean hasMemory(long offset, long length) {
+  public boolean hasMemory(long offset, long length) {
     lock.shared();
     try {
       return memory.extents().contains(offset, offset + length);
@@ -441,6 +445,90 @@ public final class LentRegion {
   /** Makes sure that a later write of this range finds memory. Nobody can see this. */
   public void reserve(long offset, long length) {
     Boolean _ = storing(offset, length, offset, false, copier -> true);
+  }
+
+  /** The same for the holder of a buffer lease, whose bytes may be arriving beyond the size. */
+  public void reserveAhead(List<Range> ranges) {
+    for (Range range : ranges) {
+      Boolean _ = storing(range.from(), range.length(), 0, false, copier -> true);
+    }
+  }
+
+  /** The pages of these ranges that have no memory. */
+  List<Range> holesIn(List<Range> ranges) {
+    return inEach(
+        ranges,
+        (range, found) ->
+            memory
+                .extents()
+                .gaps(TmpfsPages.down(range.from()), TmpfsPages.up(range.to()))
+                .forEach(0, Long.MAX_VALUE, found::add));
+  }
+
+  /** The ranges with memory in which these ranges begin. */
+  List<Range> memoryAround(List<Range> ranges) {
+    return inEach(
+        ranges,
+        (range, found) -> {
+          ExtentSet extents = memory.extents();
+          if (extents.contains(range.from(), range.to())) {
+            found.add(extents.startOfRange(range.from()), extents.nextGap(range.from()));
+          }
+        });
+  }
+
+  private List<Range> inEach(List<Range> ranges, BiConsumer<Range, ExtentSet> search) {
+    ExtentSet found = new ExtentSet();
+    lock.shared();
+    try {
+      ranges.forEach(range -> search.accept(range, found));
+    } finally {
+      lock.unlockShared();
+    }
+    return Range.listOf(found);
+  }
+
+  /** Gives the region this {@link BufferLease}, whatever it has now. */
+  public void setBufferLease(long number) {
+    var _ = replaceBufferLease(slot.bufferLease(), number);
+  }
+
+  /** As {@link RegionChanges#replaceBufferLease}, at this host only. */
+  public boolean replaceBufferLease(long expected, long next) {
+    lock.exclusiveToWrite();
+    try {
+      if (slot.bufferLease() != expected || expected == next) {
+        return slot.bufferLease() == next;
+      }
+      slot.setBufferLease(next);
+    } finally {
+      lock.unlockExclusive();
+    }
+    try {
+      shape.trim();
+    } finally {
+      if (slot.state() != SlotLayout.IS_COPY) {
+        host.bufferRecalls().onChanged(this);
+      }
+    }
+    return true;
+  }
+
+  /** Has another host's buffered writes delivered, and waits a moment for that. */
+  void awaitRecall() {
+    if (slot.isBuffered() && slot.state() != SlotLayout.IS_COPY) {
+      host.bufferRecalls().awaitRecall(this);
+    }
+  }
+
+  /** One-sided writes that have begun are repeated. */
+  void beginEpoch() {
+    lock.exclusive();
+    try {
+      slot.shrinkTo(Long.MAX_VALUE);
+    } finally {
+      lock.unlockExclusive();
+    }
   }
 
   /** The first byte at or after an offset that is in memory; −1 if there is none. */

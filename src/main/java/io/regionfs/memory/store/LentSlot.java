@@ -161,6 +161,18 @@ public final class LentSlot {
     }
   }
 
+  /** Dates the region by the last write under a lease, and not by its delivery. */
+  void setWrittenAt(Instant time, long lease) {
+    lock.sharedForSlot();
+    try {
+      if (slot.bufferLease() == lease) {
+        slot.setTimes(new RegionStat(0, 0, time, time));
+      }
+    } finally {
+      lock.unlockShared();
+    }
+  }
+
   private void sync() {
     PassthroughMode mode = direct;
     if (mode != null) {

@@ -64,6 +64,10 @@ public final class LentWords {
     isExposedToPrograms = true;
   }
 
+  boolean isExposedToPrograms() {
+    return isExposedToPrograms;
+  }
+
   /** To be asked under the lock. */
   private boolean needsDevice() {
     return isExposedToPrograms && host.atomics() == AtomicCapability.DEVICE;
@@ -118,7 +122,10 @@ public final class LentWords {
     }
     lock.sharedForSlot();
     try {
-      if (memory.isLoaded() && slot.epoch() == epoch && slot.leastLayout() <= layoutVersion) {
+      if (memory.isLoaded()
+          && slot.epoch() == epoch
+          && slot.leastLayout() <= layoutVersion
+          && !slot.isBuffered()) {
         long value = read(call);
         if (changes.mayBeRead()) {
           return OptionalLong.of(value);

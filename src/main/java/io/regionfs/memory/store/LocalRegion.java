@@ -1,5 +1,6 @@
 package io.regionfs.memory.store;
 
+import io.regionfs.memory.BufferLease;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.FsException;
@@ -48,12 +49,17 @@ public final class LocalRegion implements Region {
   /** The version of the file's layout that the user of this object knows. */
   private final long layoutVersion;
 
+  /** The {@link BufferLease} that it holds. */
+  private final long lease;
+
   private LocalRegion(
       LentRegion region,
       boolean patient,
       ByteCounts counts,
       AppendLog appends,
-      long layoutVersion) {
+      long layoutVersion,
+      long lease) {
+    this.lease = lease;
     this.appends = appends;
     this.layoutVersion = layoutVersion;
     this.region = region;
@@ -63,7 +69,7 @@ public final class LocalRegion implements Region {
 
   /** For other hosts. They repeat what fails with EAGAIN. */
   public LocalRegion(LentRegion region) {
-    this(region, false, new ByteCounts(), AppendLog.NONE, Regions.ANY_LAYOUT);
+    this(region, false, new ByteCounts(), AppendLog.NONE, Regions.ANY_LAYOUT, BufferLease.NONE);
   }
 
   /**
@@ -73,25 +79,35 @@ public final class LocalRegion implements Region {
    */
   public static LocalRegion patient(
       LentRegion region, ByteCounts counts, AppendLog appends, long layoutVersion) {
-    return new LocalRegion(region, true, counts, appends, layoutVersion);
+    return new LocalRegion(region, true, counts, appends, layoutVersion, BufferLease.NONE);
+  }
+
+  LocalRegion underLease(long number) {
+    return new LocalRegion(region, patient, counts, appends, layoutVersion, number);
+  }
+
+  @Override
+  public BufferLease bufferLease() {
+    return new LentBufferLease(region, lease, layoutVersion);
+  }
+
+  private void awaitRecall() {
+    if (patient && lease == BufferLease.NONE) {
+      region.awaitRecall();
+    }
   }
 
   private <T extends @Nullable Object> T fenced(Supplier<T> operation) {
-    LayoutFence.Operations entered = region.layoutFence().enter(layoutVersion);
-    try {
-      return operation.get();
-    } finally {
-      entered.leave();
-    }
+    awaitRecall();
+    return region.layoutFence().pass(layoutVersion, lease, operation);
   }
 
   private void runFenced(Runnable operation) {
-    LayoutFence.Operations entered = region.layoutFence().enter(layoutVersion);
-    try {
-      operation.run();
-    } finally {
-      entered.leave();
-    }
+    Boolean _ =
+        fenced(() -> {
+          operation.run();
+          return true;
+        });
   }
 
   private <T> T allocating(Supplier<T> operation) {
@@ -101,7 +117,9 @@ public final class LocalRegion implements Region {
       try {
         return fenced(operation);
       } catch (FsException e) {
-        if (e.errno() != Errno.EAGAIN || !patient || region.lentSlot().isAboutToMove()) {
+        boolean needsOthers =
+            region.lentSlot().isAboutToMove() || region.slot().bufferLease() != lease;
+        if (e.errno() != Errno.EAGAIN || !patient || needsOthers) {
           throw e;
         }
         region.lentSlot().checkPatience(start);
@@ -172,6 +190,7 @@ public final class LocalRegion implements Region {
       return region.stat().size();
     }
     region.requireOnArrival();
+    awaitRecall();
     region.appendTurn().enter();
     try {
       long offset =
@@ -207,8 +226,8 @@ public final class LocalRegion implements Region {
   }
 
   @Override
-  public WordCall.Result tryLoadWord(WordCall load) {
-    return useWord(load);
+  public WordCall.@Nullable Result tryLoadWord(WordCall load) {
+    return region.slot().isBuffered() ? null : useWord(load);
   }
 
   @Override
@@ -224,7 +243,7 @@ public final class LocalRegion implements Region {
 
   @Override
   public @Nullable WordWatch tryWatchWord(WordCall load, WordWatch.Listener listener) {
-    return region.words().canUseAtOnce(load) ? watchWord(load, listener) : null;
+    return !region.slot().isBuffered() && region.words().canUseAtOnce(load) ? watchWord(load, listener) : null;
   }
 
   @Override
@@ -316,6 +335,7 @@ public final class LocalRegion implements Region {
 
   @Override
   public Turn takeTurn(long most) {
+    var _ = stat(); // the holder of a buffer lease would need the turn to deliver
     region.appendTurn().enter();
     try {
       int epoch = region.slot().epoch();

@@ -1,5 +1,7 @@
 package io.regionfs.memory.store;
 
+import java.util.List;
+import io.regionfs.memory.WrittenRanges.Range;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.FsException;
@@ -232,6 +234,23 @@ public final class RegionChanges {
       region.lentSlot().setModified(mtime);
     } else {
       at.setModified(mtime);
+    }
+  }
+
+  /** Gives all replicas another buffer lease. Returns whether they have {@code next} now. */
+  boolean replaceBufferLease(long expected, long next) {
+    ChangeOrder at = order;
+    return at == null
+        ? region.replaceBufferLease(expected, next)
+        : at.replaceBufferLease(expected, next);
+  }
+
+  void reserveAhead(List<Range> ranges) {
+    ChangeOrder at = order;
+    if (at == null) {
+      region.reserveAhead(ranges);
+    } else {
+      at.reserveAhead(ranges);
     }
   }
 

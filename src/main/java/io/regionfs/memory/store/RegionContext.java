@@ -27,7 +27,8 @@ public record RegionContext(
     AtomicCapability atomics,
     LoopbackAtomics loopback,
     LingeringMappings leftMappings,
-    WordWatches watches) {
+    WordWatches watches,
+    BufferRecalls bufferRecalls) {
   /** For regions that count for no quota. */
   RegionContext withoutQuotas() {
     return new RegionContext(
@@ -40,6 +41,7 @@ public record RegionContext(
         atomics,
         loopback,
         leftMappings,
-        watches);
+        watches,
+        bufferRecalls);
   }
 }

@@ -179,7 +179,7 @@ public final class RegionShape {
 
   /**
    * Frees the memory that was allocated ahead of the size, unless a program has reserved memory
-   * there.
+   * there, or buffered writes may need it.
    */
   public void trim() {
     lentSlot.freeing(this::trimOnly);
@@ -188,7 +188,8 @@ public final class RegionShape {
   private void trimOnly() {
     lock.exclusive();
     try {
-      boolean ahead = lentSlot.direct() == null && !keepsBeyondSize() && !lock.refusesWrites();
+      boolean isNeeded = keepsBeyondSize() || slot.isBuffered();
+      boolean ahead = lentSlot.direct() == null && !isNeeded && !lock.refusesWrites();
       if (ahead && memory.extents().end() > TmpfsPages.up(slot.size())) {
         cut(Long.MAX_VALUE); // another host may be extending the file: its size stays
       }

@@ -582,6 +582,11 @@ public final class MetadataClient implements Metadata {
   }
 
   @Override
+  public boolean isReleased(NodeId id) {
+    return ask(Query.newBuilder().setIsReleased(id.value())).getReleased();
+  }
+
+  @Override
   public ServiceReport service() {
     io.regionfs.proto.ServiceReport report = ask(Query.newBuilder().setService(PING)).getService();
     return new ServiceReport(

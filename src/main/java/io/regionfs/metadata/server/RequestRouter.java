@@ -125,6 +125,8 @@ final class RequestRouter {
       case SPACE ->
           barrier.thenCompose(passed -> now.members.space(request.getQuery().getSpaceAt()));
       case NODES -> barrier.thenApply(passed -> now.members.list());
+      case IS_RELEASED ->
+          barrier.thenApply(passed -> now.absent.answer(request.getQuery().getIsReleased()));
       case DEAD_INODES ->
           barrier.thenApply(passed -> now.members.dead(request.getQuery().getDeadInodes()));
       case EVICTING_DIRECTORIES -> barrier.thenApply(passed -> now.evictions.list());

@@ -11,7 +11,7 @@ import java.util.concurrent.ThreadLocalRandom;
 
 /**
  * Sends requests and receives replies that are larger than a message. Each piece is a call of its
- * own, one after the other, so connections need neither larger buffers nor more of them. {@link
+ * own, so connections need neither larger buffers nor more of them. {@link
  * LargeMessages} is the server's side.
  */
 public final class LargeCalls {
@@ -24,6 +24,11 @@ public final class LargeCalls {
   @FunctionalInterface
   public interface SmallCall {
     Reply call(Request request) throws RpcException, InterruptedException;
+
+    /** Sends a request whose reply is not needed. It arrives before the next one, or not at all. */
+    default void post(Request request) throws RpcException, InterruptedException {
+      var _ = call(request);
+    }
   }
 
   /** As {@link RpcClient#call}. */
@@ -51,28 +56,20 @@ public final class LargeCalls {
             .setMessage(ThreadLocalRandom.current().nextLong())
             .setTotalBytes(request.size());
     int sent = 0;
-    while (true) {
-      int end = Math.min(request.size(), sent + PIECE_BYTES);
-      piece.setOffset(sent).setBytes(request.substring(sent, end));
-      Reply reply = send(piece, end == request.size(), calls);
-      boolean acknowledges = reply.hasPiece() && reply.getPiece().getTotalBytes() == 0;
-      if (!acknowledges) {
-        return reply;
-      }
-      if (end == request.size() || reply.getPiece().getOffset() != end) {
-        throw new RpcException(Outcome.NOT_SENT, "the peer has not kept the first pieces");
-      }
-      sent = end;
-    }
-  }
-
-  private static Reply send(Piece.Builder piece, boolean last, SmallCall calls)
-      throws RpcException, InterruptedException {
     try {
-      return calls.call(Request.newBuilder().setPiece(piece).build());
+      for (; request.size() - sent > PIECE_BYTES; sent += PIECE_BYTES) {
+        piece.setOffset(sent).setBytes(request.substring(sent, sent + PIECE_BYTES));
+        calls.post(Request.newBuilder().setPiece(piece).build());
+      }
     } catch (RpcException e) {
-      throw last ? e : new RpcException(Outcome.NOT_SENT, String.valueOf(e.getMessage()), e);
+      throw new RpcException(Outcome.NOT_SENT, String.valueOf(e.getMessage()), e);
     }
+    piece.setOffset(sent).setBytes(request.substring(sent));
+    Reply reply = calls.call(Request.newBuilder().setPiece(piece).build());
+    if (reply.hasPiece() && reply.getPiece().getTotalBytes() == 0) {
+      throw new RpcException(Outcome.NOT_SENT, "the peer has not kept the first pieces");
+    }
+    return reply;
   }
 
   private static Reply whole(Piece first, SmallCall calls)

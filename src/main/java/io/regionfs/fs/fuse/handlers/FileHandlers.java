@@ -477,7 +477,7 @@ final class FileHandlers implements AutoCloseable {
     }
   }
 
-  private static void sendWritten(Reply out, long length) {
+  static void sendWritten(Reply out, long length) {
     out.int64(ReplyLayout.Write.SIZE, length);
     out.send(ReplyLayout.Write.END);
   }
@@ -534,9 +534,12 @@ final class FileHandlers implements AutoCloseable {
     try {
       boolean killsSetId = (in.int32(Write.WRITE_FLAGS) & Write.KILL_SET_ID) != 0;
       file.kill(killsSetId ? Kill.ALL : Kill.CAPABILITY, in.caller());
-      file.write(offset, in.buffer(), in.inBuffer(Write.DATA), length, append);
+      if ((in.int32(Write.OPEN_FLAGS) & LibC.O_DSYNC) != 0) { // also of O_SYNC and RWF_DSYNC
+        file.write(offset, in.buffer(), in.inBuffer(Write.DATA), length, append);
+      } else {
+        file.writeBehind(offset, in.buffer(), in.inBuffer(Write.DATA), length, append);
+      }
       written = true;
-
     } finally {
       opened.onChanged();
       if (!throughPages) {

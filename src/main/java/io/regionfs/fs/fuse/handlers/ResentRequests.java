@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Handles the requests that an earlier process has received and not answered. If that process has
  * made the change, only the answer is sent. All other requests are served as usual: they may be
- * repeated, or have changed nothing yet. An append or the change of a word finds out at the file's
+ * repeated, or have changed nothing yet. An append that was not buffered, or the change of a word, finds out at the file's
  * home. Safe for use by many threads.
  */
 final class ResentRequests {
@@ -141,6 +141,7 @@ final class ResentRequests {
         case Opcode.LINK -> entries.send(out, fileSystem.attributes(in.inode(Link.INODE)));
         case Opcode.SETXATTR ->
             xattrs.setxattr(in, out, true); // some attributes need further steps
+        case Opcode.WRITE -> FileHandlers.sendWritten(out, in.int32(Write.SIZE));
         default -> out.send();
       }
     } catch (FsException e) {

@@ -46,6 +46,9 @@ public final class MemoryDirectory implements AutoCloseable {
   /** Commands of the node that the metadata service has not committed yet. */
   public static final List<String> JOURNAL = List.of("commands.0", "commands.1");
 
+  /** Writes that were answered, and that their files' hosts may not have yet. */
+  public static final String WRITE_BUFFERS = "write-buffers";
+
   /** The replica of another node's journal: the node, and the id of the replica. */
   public static final Pattern HELD_JOURNAL = Pattern.compile("journal\\.(\\d{1,9})\\.(\\d{1,19})");
 
@@ -273,6 +276,7 @@ public final class MemoryDirectory implements AutoCloseable {
       deleteAll(path, MemoryDirectory::isHeldJournal);
       Files.deleteIfExists(path.resolve(SLOTS));
       Files.deleteIfExists(path.resolve(UNFINISHED_SLOTS));
+      Files.deleteIfExists(path.resolve(WRITE_BUFFERS));
       for (String journal : JOURNAL) {
         Files.deleteIfExists(path.resolve(journal));
       }
@@ -321,6 +325,7 @@ public final class MemoryDirectory implements AutoCloseable {
               && !entry.endsWith(LOCK)
               && !entry.endsWith(SLOTS)
               && !entry.endsWith(UNFINISHED_SLOTS)
+              && !entry.endsWith(WRITE_BUFFERS)
               && !entry.endsWith(CACHED)
               && !entry.endsWith(OWN_FILES)
               && !JOURNAL.contains(String.valueOf(entry.getFileName())));

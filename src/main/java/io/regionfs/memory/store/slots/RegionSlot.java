@@ -1,5 +1,6 @@
 package io.regionfs.memory.store.slots;
 
+import io.regionfs.memory.BufferLease;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.HeapLimit;
@@ -211,7 +212,35 @@ public final class RegionSlot {
   public synchronized void setState(long state) {
     // Nodes without layouts compare the whole word with IS_COPY. A promotion sets the version anew.
     long least = state == SlotLayout.IS_COPY ? 0 : leastLayout();
-    RawMemory.putLongVolatile(address + SlotLayout.STATE, SlotLayout.stateWord(state, least));
+    setStateWord(state, least, isBuffered());
+  }
+
+  private void setStateWord(long state, long leastLayout, boolean buffered) {
+    long word = SlotLayout.stateWord(state, leastLayout) | (buffered ? SlotLayout.BUFFERED : 0);
+    RawMemory.putLongVolatile(address + SlotLayout.STATE, word);
+  }
+
+  public boolean isBuffered() {
+    return SlotLayout.isBuffered(RawMemory.getLongVolatile(address + SlotLayout.STATE));
+  }
+
+  /** The number of the region's {@link BufferLease}, if it has one. */
+  public long bufferLease() {
+    if (!isBuffered()) {
+      return BufferLease.NONE;
+    }
+    synchronized (this) {
+      return isBuffered() ? Math.max(BufferLease.VOID, wantedWord() >>> 1) : BufferLease.NONE;
+    }
+  }
+
+  /** The bit is set only while the number is in place. */
+  public synchronized void setBufferLease(long number) {
+    if (number == BufferLease.NONE) {
+      setStateWord(state(), leastLayout(), false);
+    }
+    RawMemory.putLongVolatile(address + SlotLayout.WANTS_COPIES, number << 1 | (wantedWord() & 1));
+    setStateWord(state(), leastLayout(), number != BufferLease.NONE);
   }
 
   /** See {@link io.regionfs.memory.store.LayoutFence}. */
@@ -224,7 +253,7 @@ public final class RegionSlot {
     if (version <= leastLayout()) {
       return false;
     }
-    RawMemory.putLongVolatile(address + SlotLayout.STATE, SlotLayout.stateWord(state(), version));
+    setStateWord(state(), version, isBuffered());
     return true;
   }
 
@@ -243,16 +272,21 @@ public final class RegionSlot {
 
   /** Whether the region should have copies, even if it has none now. */
   public boolean wantsCopies() {
-    return RawMemory.getLongVolatile(address + SlotLayout.WANTS_COPIES) != 0;
+    return (wantedWord() & 1) != 0;
   }
 
   /** Also forgets the {@link #writtenRange}. */
-  public void setWantsCopies(boolean wants) {
-    RawMemory.putLongVolatile(address + SlotLayout.WANTS_COPIES, wants ? 1 : 0);
+  public synchronized void setWantsCopies(boolean wants) {
+    RawMemory.putLongVolatile(
+        address + SlotLayout.WANTS_COPIES, bufferLease() << 1 | (wants ? 1 : 0));
   }
 
   /** The word of {@link SlotLayout#writtenFrom} and {@link SlotLayout#writtenTo}. */
-  public long writtenRange() {
+  public synchronized long writtenRange() {
+    return isBuffered() ? 0 : wantedWord();
+  }
+
+  private long wantedWord() {
     return RawMemory.getLongVolatile(address + SlotLayout.WANTS_COPIES);
   }
 

@@ -1,5 +1,6 @@
 package io.regionfs.metadata.server.delegations;
 
+import io.regionfs.metadata.state.records.Nodes;
 import io.regionfs.metadata.CommandRevision;
 import io.regionfs.metadata.server.term.Alarm;
 import io.regionfs.metadata.server.term.Proposals;
@@ -20,6 +21,8 @@ import org.slf4j.LoggerFactory;
  * Releases the reserved trees of nodes that ended in the middle of their work and have not come
  * back in time. Their allowances of quotas end at once. Each leader counts the time anew, because a
  * node cannot come back while the service is away.
+ *
+ * <p>The homes of files ask whether a node that has buffered writes is released in the same way.
  */
 public final class AbsentHolders {
   private static final Logger LOG = LoggerFactory.getLogger(AbsentHolders.class);
@@ -33,6 +36,12 @@ public final class AbsentHolders {
   /** When the directories of each absent holder are released, by {@link TermEventLoop#now}. */
   private final Map<Integer, Long> due = new HashMap<>();
 
+  /** When each node that has ended in this term is released, whether it has directories or not. */
+  private final Map<Integer, Long> releasedAt = new HashMap<>();
+
+  /** The same for those that have ended earlier. */
+  private final long othersReleasedAt;
+
   /**
    * @param pause before a command that has failed is repeated
    */
@@ -42,15 +51,35 @@ public final class AbsentHolders {
     this.term = term;
     this.releaseAfter = releaseAfter;
     this.pause = pause;
+    this.othersReleasedAt = term.now() + releaseAfter.toNanos();
     this.nextSweep = new Alarm(term, this::sweep);
     nextSweep.setWithin(pause);
   }
 
   /** Called when a command was applied. */
   public void applied(Operation operation) {
+    if (operation.hasExpireNode()) {
+      releasedAt.putIfAbsent(
+          operation.getExpireNode().getNode(), term.now() + releaseAfter.toNanos());
+    } else if (operation.getDelegated().getAllReturned()) {
+      releasedAt.put(operation.getDelegated().getNode(), term.now());
+    }
+    if (!releasedAt.isEmpty() && (operation.hasAddNode() || operation.hasExpireNode() || operation.getDelegated().getAllReturned())) {
+      Nodes nodes = term.names().nodes();
+      releasedAt.keySet().removeIf(node -> nodes.isLiving(node) || nodes.find(node) == null);
+    }
     if (operation.hasExpireNode() || (operation.hasAddNode() && !due.isEmpty())) {
       nextSweep.setWithin(Duration.ZERO);
     }
+  }
+
+  /** Answers the question whether a node is released. */
+  public Reply answer(int node) {
+    Nodes nodes = term.names().nodes();
+    boolean isDue = term.now() - releasedAt.getOrDefault(node, othersReleasedAt) >= 0;
+    return Reply.newBuilder()
+        .setReleased(nodes.find(node) == null || (!nodes.isLiving(node) && isDue))
+        .build();
   }
 
   private void sweep() {

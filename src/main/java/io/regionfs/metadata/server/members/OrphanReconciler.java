@@ -264,6 +264,9 @@ public final class OrphanReconciler implements Passes.Work {
         .thenApply(reply -> {
           if (reply.isEmpty()) {
             silent.add(host);
+          } else if (reply.get().getErrno() != 0 && !reply.get().hasNotPrimary()) {
+            postponed = true; // for example, until buffered writes are delivered
+            return Optional.<Reply>empty();
           }
           return reply;
         });

@@ -1,5 +1,6 @@
 package io.regionfs.metadata.state.commands;
 
+import java.util.List;
 import com.google.protobuf.ByteString;
 import io.regionfs.base.model.Errno;
 import io.regionfs.metadata.Metadata;
@@ -195,9 +196,11 @@ public final class InodeCommands {
     if (made.isDirectory() && !stripe.isEmpty()) {
       put(made, PlacementXattrs.STRIPE, stripe);
     }
-    ByteString word = PlacementXattrs.word(parent);
-    if (!word.isEmpty() && (made.isDirectory() || made.type() == FileType.FILE_TYPE_FILE)) {
-      put(made, PlacementXattrs.WORD, word);
+    for (ByteString name : List.of(PlacementXattrs.WORD, PlacementXattrs.WRITE_BEHIND)) {
+      ByteString value = PlacementXattrs.value(parent, name);
+      if (!value.isEmpty() && (made.isDirectory() || made.type() == FileType.FILE_TYPE_FILE)) {
+        put(made, name, value);
+      }
     }
     ByteString copies = PlacementXattrs.replicas(parent);
     if (!copies.isEmpty() && (made.isDirectory() || made.type() == FileType.FILE_TYPE_FILE)) {

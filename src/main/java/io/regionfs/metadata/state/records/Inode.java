@@ -305,6 +305,7 @@ public class Inode {
             .setIdentity(place.getIdentity())
             .setShowsOriginTime(place.getShowsOriginTime())
             .setSealPending(Seals.isPending(this))
+            .setWritesBehind(!isDirectory() && PlacementXattrs.writesBehind(this))
             .setWordBytes(isDirectory() ? 0 : PlacementXattrs.wordBytes(this))
             .setReplicas(isDirectory() ? 0 : PlacementXattrs.wanted(this));
     if (layout.part(0).hasBackups()) {

@@ -5,7 +5,7 @@ import io.regionfs.base.model.ReplicaSet;
 import io.regionfs.metadata.Metadata;
 import io.regionfs.proto.Create;
 
-/** The extended attributes by which users ask for replicas, stripes and whole words. */
+/** The extended attributes by which users ask for replicas, stripes, whole words and write-behind. */
 public final class PlacementXattrs {
   /** The attribute {@link Metadata#REPLICAS} of files and directories. */
   public static final ByteString REPLICAS = ByteString.copyFromUtf8(Metadata.REPLICAS);
@@ -15,6 +15,9 @@ public final class PlacementXattrs {
 
   /** The attribute {@link Metadata#WORD} of files and directories. */
   public static final ByteString WORD = ByteString.copyFromUtf8(Metadata.WORD);
+
+  /** The attribute {@link Metadata#WRITE_BEHIND} of files and directories. */
+  public static final ByteString WRITE_BEHIND = ByteString.copyFromUtf8(Metadata.WRITE_BEHIND);
 
   private PlacementXattrs() {}
 
@@ -28,17 +31,17 @@ public final class PlacementXattrs {
     return value(inode, STRIPE);
   }
 
-  /** The value of {@link #WORD}; empty if the inode has none. */
-  public static ByteString word(Inode inode) {
-    return value(inode, WORD);
-  }
-
   /** The number in {@link #WORD}; 0 if the inode has none. */
   static int wordBytes(Inode inode) {
-    return digit(word(inode));
+    return digit(value(inode, WORD));
   }
 
-  private static ByteString value(Inode inode, ByteString name) {
+  static boolean writesBehind(Inode inode) {
+    return !value(inode, WRITE_BEHIND).isEmpty();
+  }
+
+  /** Empty if the inode has no such attribute. */
+  public static ByteString value(Inode inode, ByteString name) {
     ByteString value = inode.xattrs == null ? null : inode.xattrs.get(name);
     return value == null ? ByteString.EMPTY : value;
   }

@@ -44,6 +44,7 @@ final class ClientConnection extends RpcEndpoint {
       Request.newBuilder().setPing(Ping.getDefaultInstance()).build();
 
   private static final long SLOT_RETRY_NANOS = TimeUnit.MICROSECONDS.toNanos(200);
+  private static final int AWAITED_PLACES = 4;
   private static final int ALL_WAITERS = 1 << 20;
 
   private static final byte[] NOTHING = new byte[0];
@@ -166,6 +167,20 @@ final class ClientConnection extends RpcEndpoint {
     if (sent != null) {
       sent.check(answer);
     }
+  }
+
+  /**
+   * Posts a request whose reply nobody waits for. It keeps its place until that reply has come.
+   * Returns false, and sends nothing, if few places are left for those who would drive.
+   */
+  boolean tryPostUnawaited(Request request, CallWait waiting)
+      throws RpcException, InterruptedException {
+    PendingCall call =
+        permits.availablePermits() > AWAITED_PLACES ? send(request, waiting, null) : null;
+    if (call != null && late.leave(call)) {
+      permits.release();
+    }
+    return call != null;
   }
 
   /**

@@ -78,10 +78,32 @@ final class DarpcClient implements RpcClient {
       }
     }
     try {
-      return LargeCalls.call(
-          sent, small -> call(small, waiting, small.hasPiece() ? null : payload));
+      return LargeCalls.call(sent, new Pieces(waiting, payload));
     } finally {
       ordinaryPlaces.release();
+    }
+  }
+
+  /** The pieces of a large request do not wait for each other, while the connection has room. */
+  private final class Pieces implements LargeCalls.SmallCall {
+    private final CallWait waiting;
+    private final @Nullable Payload payload;
+
+    Pieces(CallWait waiting, @Nullable Payload payload) {
+      this.waiting = waiting;
+      this.payload = payload;
+    }
+
+    @Override
+    public Reply call(Request request) throws RpcException, InterruptedException {
+      return DarpcClient.this.call(request, waiting, request.hasPiece() ? null : payload);
+    }
+
+    @Override
+    public void post(Request request) throws RpcException, InterruptedException {
+      if (!connected(waiting).tryPostUnawaited(request, waiting)) {
+        var _ = call(request);
+      }
     }
   }
 

@@ -42,6 +42,15 @@ final class LateReplies {
     return !keepsPlace;
   }
 
+  /** As {@link #giveUp}, for a request that the server may not have taken in yet. */
+  synchronized boolean leave(PendingCall call) {
+    if (!pending.remove(call.ticket(), call)) {
+      return true;
+    }
+    expected.put(call.ticket(), true);
+    return false;
+  }
+
   /** Handles a reply that nobody waits for. Returns whether this frees a place. */
   synchronized boolean arrived(int ticket) {
     return Boolean.TRUE.equals(expected.remove(ticket));
