@@ -1,7 +1,5 @@
 package io.regionfs.daemon;
 
-import io.regionfs.memory.store.files.MemoryDirectory;
-import java.nio.file.Files;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.composite.CompositeMeterRegistry;
 import io.regionfs.base.model.Errno;
@@ -44,6 +42,7 @@ import io.regionfs.fs.RegionFileSystem;
 import io.regionfs.fs.fuse.FuseMount;
 import io.regionfs.memory.store.LentMemory;
 import io.regionfs.memory.store.LentStatus;
+import io.regionfs.memory.store.files.MemoryDirectory;
 import io.regionfs.metadata.client.Membership;
 import io.regionfs.metadata.client.MetadataClient;
 import io.regionfs.metadata.delegation.JournalReplay;
@@ -57,6 +56,7 @@ import io.regionfs.proto.ProcessSite;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

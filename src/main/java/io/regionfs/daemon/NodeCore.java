@@ -2,7 +2,6 @@ package io.regionfs.daemon;
 
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
-import io.regionfs.memory.parts.WriteBuffers;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.posix.memory.MemoryGroup;
@@ -28,6 +27,7 @@ import io.regionfs.fs.options.FsOptions;
 import io.regionfs.memory.Regions;
 import io.regionfs.memory.homes.RemoteOptions;
 import io.regionfs.memory.parts.ClusterRegions;
+import io.regionfs.memory.parts.WriteBuffers;
 import io.regionfs.memory.remote.RemoteRegions;
 import io.regionfs.memory.remote.WriteLeases;
 import io.regionfs.memory.replication.HeldJournals;

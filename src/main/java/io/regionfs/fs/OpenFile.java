@@ -31,8 +31,9 @@ public interface OpenFile extends AutoCloseable {
   void write(long offset, TransferBuffer source, int position, int length, boolean append);
 
   /**
-   * As {@link #write}, but the bytes may still be in this host's memory when it returns. Every later
-   * operation of any host sees them all the same. {@link #flush} and {@link #fsync} wait for them.
+   * As {@link #write}, but the bytes may still be in this host's memory when it returns. Every
+   * later operation of any host sees them all the same. {@link #flush} and {@link #fsync} wait for
+   * them.
    */
   default void writeBehind(
       long offset, TransferBuffer source, int position, int length, boolean append) {

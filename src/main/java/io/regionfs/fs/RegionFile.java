@@ -1,8 +1,5 @@
 package io.regionfs.fs;
 
-import org.slf4j.LoggerFactory;
-import org.slf4j.Logger;
-import io.regionfs.memory.RangeWrite;
 import io.regionfs.base.model.AttributeChange.Kill;
 import io.regionfs.base.model.Caller;
 import io.regionfs.base.model.Errno;
@@ -17,6 +14,7 @@ import io.regionfs.fs.inodes.SmallFiles;
 import io.regionfs.fs.pages.FetchedBytes;
 import io.regionfs.memory.BackingFile;
 import io.regionfs.memory.OffsetChecks;
+import io.regionfs.memory.RangeWrite;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.RegionCopy;
@@ -31,6 +29,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * An open file whose bytes are a region. Flush and fsync wait for the writes that were buffered,
@@ -154,7 +154,9 @@ final class RegionFile implements OpenFile {
     }
   }
 
-  /** The read may have waited for another host's buffer, and that may have turned out to be lost. */
+  /**
+   * The read may have waited for another host's buffer, and that may have turned out to be lost.
+   */
   private ReadSink checked(ReadSink sink, long blockings) {
     ReadSink whole =
         sink.replacedBy((address, count) -> {

@@ -91,7 +91,9 @@ public interface Region extends AutoCloseable {
     throw new FsException(Errno.EOPNOTSUPP, "this is no backup");
   }
 
-  /** Another object is about to free memory of the region. Using its keys would break a connection. */
+  /**
+   * Another object is about to free memory of the region. Using its keys would break a connection.
+   */
   default void forgetKeys() {}
 
   /**

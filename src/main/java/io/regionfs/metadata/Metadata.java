@@ -478,8 +478,8 @@ public interface Metadata extends AutoCloseable {
   boolean isKnownToBeAway(NodeId id);
 
   /**
-   * Whether a node is away, and the service has released it or does not know it. Nobody waits for its
-   * buffered writes any more.
+   * Whether a node is away, and the service has released it or does not know it. Nobody waits for
+   * its buffered writes any more.
    */
   default boolean isReleased(NodeId id) {
     return false;

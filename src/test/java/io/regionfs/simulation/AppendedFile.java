@@ -51,6 +51,11 @@ final class AppendedFile extends SharedFile {
     }
   }
 
+  @Override
+  void writeOnce(Program program, OpenFile file) {
+    append(program, file);
+  }
+
   private void append(Program program, OpenFile file) {
     long number = nextNumber();
     Append append = new Append(someLength(), scheduler.moment());

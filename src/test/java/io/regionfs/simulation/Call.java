@@ -81,7 +81,7 @@ final class Call {
       long lostLeases) {
     this.cluster = cluster;
     this.node = node;
-    this.method = method;
+    this.method = method.equals("writeBehind") ? "write" : method;
     this.arguments = arguments;
     this.lostLeases = lostLeases;
 
@@ -100,7 +100,12 @@ final class Call {
     note(Cause.LEASE_LOST, outages.hasLostLease(node, lostLeases));
     long bytes = method.equals("write") || writesBack() ? (int) arguments.get(3) + EDGE_BYTES : 0;
     for (InodeId inode : inodes) {
-      note(Cause.COPIES_AWAY, needsBytes() && outages.areCopiesAway(inode));
+      List<NodeId> writers = outages.buffers.holdersOf(inode);
+      boolean delivers =
+          deliversBuffer() && outages.buffers.hasHeld(node.membership().node(), inode);
+      note(Cause.COPIES_AWAY, (needsBytes() || delivers) && outages.areCopiesAway(inode));
+      note(Cause.WRITER_AWAY, needsBytes() && writers.stream().anyMatch(outages::isAway));
+      note(Cause.BUFFER_LOST, needsBytes() && outages.buffers.isLost(inode));
       note(Cause.HOLDER_AWAY, outages.isHolderAway(inode));
       Layout layout = cluster.consensus.layoutOf(inode);
       primaries.addAll(layout.primaries());
@@ -117,6 +122,10 @@ final class Call {
       note(Cause.HOST_FULL, bytes > 0 && lacksMemory(inode, bytes, outages));
       note(Cause.QUOTA_USED_UP, state.lacksQuota(inode, method.equals("makeFile") ? 1 : 0, bytes));
     }
+  }
+
+  private boolean deliversBuffer() {
+    return (method.equals("lock") || method.equals("setXattr"));
   }
 
   /** See {@link Cause#PRIMARY_AWAY}. */

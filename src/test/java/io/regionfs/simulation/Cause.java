@@ -22,6 +22,10 @@ enum Cause {
    * during the call and so cannot fail over, or it alone knows whether it has changed a word.
    */
   PRIMARY_AWAY(Errno.EIO),
+  /** A host without a lease has buffered writes to the file. */
+  WRITER_AWAY(Errno.EIO),
+  /** A host has lost power while it could buffer writes to the file. */
+  BUFFER_LOST(Errno.EIO),
   /** An append has met two homes of its file, and one of these has got another process since. */
   APPEND_IN_DOUBT(Errno.EIO),
   /**

@@ -202,6 +202,7 @@ final class Faults {
     if (mayBegin() && host.isUp()) {
       Runnable reconnect = network.isolate(host.name);
       host.kill();
+      outages.buffers.onPowerLoss(host);
       host.loseMemory();
       outages.onPowerLoss(host);
       powerListener.accept(host);

@@ -15,6 +15,7 @@ import java.util.stream.Stream;
  * @param needsSync whether programs call {@code fsync} after changes, because a host may lose power
  *     with the only journal
  * @param contended whether all writers use one file at the same pace, so that their calls alternate
+ * @param buffers whether programs write in quick series, so that their hosts buffer the writes
  */
 record Features(
     List<Load> loads,
@@ -27,7 +28,8 @@ record Features(
     boolean seals,
     int powerLosses,
     boolean needsSync,
-    boolean contended) {
+    boolean contended,
+    boolean buffers) {
   enum Load {
     NAMES(2),
     JOBS(2),
@@ -81,7 +83,8 @@ record Features(
         scheduler.oneIn(5),
         powerLosses,
         powerLosses >= Math.min(2, copies),
-        load == Load.LOCKS || !scheduler.oneIn(3));
+        load == Load.LOCKS || !scheduler.oneIn(3),
+        scheduler.oneIn(2));
   }
 
   /** One seed in thirteen has only the load of {@link Counters}. */
@@ -102,6 +105,7 @@ record Features(
         false,
         powerLosses,
         true,
+        false,
         false);
   }
 

@@ -111,6 +111,35 @@ final class FileTree {
     }
   }
 
+  /** Long enough for a lease, which the program may leave to a recall or to its idle time. */
+  private void writeSeries(Program program, SharedFile file, OpenFile opened)
+      throws InterruptedException {
+    if (features.copies() > 1 && scheduler.oneIn(2)) {
+      allowWriteBehind(program, Objects.requireNonNull(file.inode), !scheduler.oneIn(8));
+    }
+    for (int i = scheduler.oneOf(List.of(10, 14, 30)); i > 0 && !file.isFull(); i--) {
+      file.writeOnce(program, opened);
+      if (scheduler.oneIn(8)) {
+        file.poll(program);
+      } else if (scheduler.oneIn(8)) {
+        program.node.process().sleep(Duration.ofMillis(scheduler.random.nextInt(15)));
+      }
+    }
+    if (scheduler.oneIn(4)) {
+      opened.flush(1);
+    }
+  }
+
+  private static void allowWriteBehind(Program program, InodeId file, boolean allowed) {
+    try {
+      Programs.setAttribute(program.node, file, "writebehind", allowed ? "1" : "0");
+    } catch (FsException e) {
+      if (e.errno() != Errno.EOPNOTSUPP) { // an older program keeps the cluster's version down
+        throw e;
+      }
+    }
+  }
+
   /** The node then keeps its write session between the opens. */
   private void openOften(Program program, SharedFile file) throws InterruptedException {
     for (int i = 0; i < 6; i++) {
@@ -282,6 +311,9 @@ final class FileTree {
           i > 0;
           i--) {
         faults.rest(program.node.process(), scheduler.someNanos(shortest, longest));
+        if (mayWrite && features.buffers() && scheduler.oneIn(3)) {
+          writeSeries(program, file, opened);
+        }
         file.use(program, opened, mayWrite, choice);
         choice =
             scheduler.oneIn(changesOneIn) ? scheduler.random.nextInt(SharedFile.CHOICES) : choice;

@@ -31,6 +31,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -73,6 +74,7 @@ public final class NodeHost extends Host {
   private int boots;
   private boolean hasStarted;
   private long recoveredAt;
+  private @Nullable LentMemory serving;
 
   NodeHost(SimulatedCluster cluster, int number, long memoryBytes, MountFlags flags) {
     super(cluster.scheduler, "node" + number, 8000 + 2 * number);
@@ -114,6 +116,11 @@ public final class NodeHost extends Host {
 
   public LentMemory lent() {
     return node().core.lent();
+  }
+
+  /** As {@link #lent}, from the moment that a process answers for it, which is before it is up. */
+  Optional<LentMemory> serving() {
+    return Optional.ofNullable(serving);
   }
 
   public CacheControl caches() {
@@ -214,6 +221,7 @@ public final class NodeHost extends Host {
                 disk == null ? null : disk.storeOf(started)));
     LentMemory lent = core.openMemory(records, base());
     recoveredAt = scheduler.now();
+    serving = lent;
     core.openHome();
     core.openFiles(false);
     core.openCaches(Path.of("/"), ClusterSecret.none(), cluster.bucket.clientsOf(started));
@@ -225,6 +233,7 @@ public final class NodeHost extends Host {
   @Override
   public void kill() {
     super.kill();
+    serving = null;
     Path lock = memory().resolve("lock");
     try {
       if (Files.exists(lock)) {

@@ -19,6 +19,8 @@ final class Outages {
   /** Nodes keep the list of members for a while, and it may have been on its way for as long. */
   private static final long NEWS_NANOS = 2 * Metadata.RECENT_NODES.toNanos();
 
+  final BufferedFiles buffers;
+
   private final SimulatedCluster cluster;
   private final Consensus consensus;
   private final Set<NodeId> expired = new HashSet<>();
@@ -45,6 +47,7 @@ final class Outages {
 
   Outages(SimulatedCluster cluster) {
     this.cluster = cluster;
+    this.buffers = new BufferedFiles(cluster);
     this.consensus = cluster.consensus;
     consensus.afterEachCommit(this::update);
   }

@@ -132,13 +132,7 @@ final class OverwrittenFile extends SharedFile {
     Register range = ranges.get(index);
 
     if (choice < punch) {
-      long number = nextNumber();
-      change(
-          program,
-          "write " + number + " to " + text(range),
-          List.of(range),
-          number,
-          () -> program.write(file, range.offset, range.length, number, false));
+      write(program, file, range);
       if (!scheduler.oneIn(4) && !(locked && faults.isApartFromService(program.node))) {
         read(program, file, range); // before another write hides a loss
       }
@@ -161,6 +155,23 @@ final class OverwrittenFile extends SharedFile {
     } else {
       read(program, file, range);
     }
+  }
+
+  @Override
+  void writeOnce(Program program, OpenFile file) {
+    if (!locked) {
+      write(program, file, scheduler.oneOf(ranges));
+    }
+  }
+
+  private void write(Program program, OpenFile file, Register range) {
+    long number = nextNumber();
+    change(
+        program,
+        "write " + number + " to " + text(range),
+        List.of(range),
+        number,
+        () -> program.write(file, range.offset, range.length, number, false));
   }
 
   private void useUnderLock(Program program, OpenFile file, int usual) throws InterruptedException {

@@ -1,5 +1,6 @@
 package io.regionfs.simulation;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import io.regionfs.base.model.Caller;
 import io.regionfs.base.posix.RawMemory;
 import io.regionfs.fs.OpenFile;
@@ -20,9 +21,17 @@ final class Program {
   final NodeHost.Node node;
 
   private @Nullable TransferBuffer buffer;
+  private boolean writesBehind;
 
   Program(NodeHost.Node node) {
     this.node = node;
+  }
+
+  /** Its writes are those of a descriptor without O_SYNC from now on. */
+  @CanIgnoreReturnValue
+  Program writingBehind() {
+    writesBehind = true;
+    return this;
   }
 
   @SuppressWarnings("MustBeClosedChecker") // closed with the process
@@ -40,7 +49,11 @@ final class Program {
     for (int done = Long.BYTES; done < length; done *= 2) {
       RawMemory.copy(address, address + done, Math.min(done, length - done));
     }
-    file.write(offset, buffer(), 0, length, append);
+    if (writesBehind) {
+      file.writeBehind(offset, buffer(), 0, length, append);
+    } else {
+      file.write(offset, buffer(), 0, length, append);
+    }
   }
 
   void read(OpenFile file, long offset, int length, ReadSink sink) {

@@ -92,7 +92,7 @@ final class Programs {
       repeat(node, () -> visited.work(program));
     }
     for (int i = 0; features.isOnly(Features.Load.SHARDS) && i < onEachNode; i++) {
-      Program program = new Program(node);
+      Program program = writer(node);
       repeat(node, () -> made.shards.work(program));
     }
     if (features.isOnly(Features.Load.STORES)) {
@@ -109,6 +109,10 @@ final class Programs {
     for (int i = 0; features.locksRanges() && i < LOCKERS / features.nodes(); i++) {
       repeat(node, () -> made.locks.work(node));
     }
+  }
+
+  private Program writer(NodeHost.Node node) {
+    return features.buffers() ? new Program(node).writingBehind() : new Program(node);
   }
 
   private void useNames(NodeHost.Node node) {
@@ -156,7 +160,7 @@ final class Programs {
             && (number == Math.max(3, features.nodes()) || number > 5)
             && !scheduler.oneIn(4);
     for (int i = 0; i < (follows ? tree.mostFiles : onEachNode); i++) {
-      Program program = new Program(node);
+      Program program = writer(node);
       int index = i;
       repeat(node, follows ? () -> tree.follow(program, index) : () -> tree.work(program));
     }

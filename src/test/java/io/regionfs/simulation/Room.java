@@ -19,8 +19,10 @@ record Room(SimulatedCluster cluster, Outages outages, InodeId file, Layout layo
   }
 
   private boolean isFull(ReplicaSet part, long bytes) {
-    return cluster.running().stream()
-        .anyMatch(host -> part.hosts().contains(host.id()) && host.lent().freeBytes() < bytes);
+    return cluster.nodes.stream()
+        .filter(host -> part.hosts().contains(host.id()))
+        .flatMap(host -> host.serving().stream())
+        .anyMatch(memory -> memory.freeBytes() < bytes);
   }
 
   private boolean canMove(ReplicaSet part, long bytes) {

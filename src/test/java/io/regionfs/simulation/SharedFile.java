@@ -54,6 +54,9 @@ abstract class SharedFile {
   abstract void use(Program program, OpenFile file, boolean mayWrite, int choice)
       throws InterruptedException;
 
+  /** Makes one write and no other call, unless all changes need a lock. */
+  abstract void writeOnce(Program program, OpenFile file);
+
   /** Looks only at the size of the file, as {@code tail -f} does. */
   abstract void poll(Program program);
 
@@ -67,7 +70,7 @@ abstract class SharedFile {
   }
 
   final boolean isLost() {
-    return inode != null && faults.outages.isLost(inode);
+    return inode != null && (faults.outages.isLost(inode) || faults.outages.buffers.isLost(inode));
   }
 
   final long nextNumber() {

@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Tag;
 abstract class WorstMoments {
   static final long AMPLE_BYTES = 64 << 20;
   static final Name NAME = Name.of("file");
+  static final Name TOP = Name.of("top");
 
   SimulatedCluster cluster;
 
@@ -45,8 +46,7 @@ abstract class WorstMoments {
   }
 
   static InodeId directory(NodeHost.Node node, String... attributes) {
-    InodeId made =
-        node.files().makeDirectory(InodeId.ROOT, Name.of("top"), 0777, Program.CALLER).inode();
+    InodeId made = node.files().makeDirectory(InodeId.ROOT, TOP, 0777, Program.CALLER).inode();
     for (int i = 0; i < attributes.length; i += 2) {
       Programs.setAttribute(node, made, attributes[i], attributes[i + 1]);
     }

@@ -1,6 +1,5 @@
 package io.regionfs.base.restart;
 
-import java.util.function.BiFunction;
 import io.regionfs.base.model.AppendIds;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
@@ -13,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 

@@ -15,9 +15,9 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps buffered writes in a mapped file of the memory directory, where the next process finds them.
- * A process may die between any two stores, so the word that makes something count is stored last.
- * Words are in the host's byte order.
+ * Keeps buffered writes in a mapped file of the memory directory, where the next process finds
+ * them. A process may die between any two stores, so the word that makes something count is stored
+ * last. Words are in the host's byte order.
  *
  * <pre>
  * bytes         content

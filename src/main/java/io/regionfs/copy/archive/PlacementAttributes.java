@@ -38,7 +38,8 @@ final class PlacementAttributes {
   private static final String STRIPE_COMMENT = "regionfs.stripe=";
   private static final Pattern KIBIBYTES = Pattern.compile("(\\d+x)(\\d{1,9})K");
 
-  private static final List<String> OF_DIRECTORIES = List.of(HOME, REPLICAS, STRIPE, WORD, WRITE_BEHIND);
+  private static final List<String> OF_DIRECTORIES =
+      List.of(HOME, REPLICAS, STRIPE, WORD, WRITE_BEHIND);
 
   /** A file inherits these from its directory, and can have other values. */
   static final List<String> INHERITED_BY_FILES = List.of(REPLICAS, WORD, WRITE_BEHIND);

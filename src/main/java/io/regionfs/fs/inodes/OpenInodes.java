@@ -1,6 +1,5 @@
 package io.regionfs.fs.inodes;
 
-import io.regionfs.metadata.LossMark;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.base.model.AttributeChange.Kill;
 import io.regionfs.base.model.Attributes;
@@ -14,6 +13,7 @@ import io.regionfs.fs.pages.InodePages;
 import io.regionfs.fs.pages.TwinEvictor;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.Regions;
+import io.regionfs.metadata.LossMark;
 import io.regionfs.metadata.Metadata;
 import io.regionfs.metadata.Metadata.Removal;
 import io.regionfs.metadata.NewInode;

@@ -12,8 +12,8 @@ import java.nio.charset.StandardCharsets;
 import java.util.function.Consumer;
 
 /**
- * The attributes {@link Metadata#WORD} and {@link Metadata#WRITE_BEHIND}. They say how hosts write a
- * file, and what is made in a directory inherits the directory's.
+ * The attributes {@link Metadata#WORD} and {@link Metadata#WRITE_BEHIND}. They say how hosts write
+ * a file, and what is made in a directory inherits the directory's.
  */
 public final class InheritedAttributes {
   private final Metadata metadata;

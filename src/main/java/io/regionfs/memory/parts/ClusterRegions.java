@@ -1,6 +1,5 @@
 package io.regionfs.memory.parts;
 
-import io.regionfs.memory.BufferLease;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.base.model.AppendIds;
 import io.regionfs.base.model.Attributes;
@@ -14,6 +13,7 @@ import io.regionfs.base.model.RegionStat;
 import io.regionfs.base.model.ReplicaSet;
 import io.regionfs.base.model.StaleLayoutException;
 import io.regionfs.base.threads.Environment;
+import io.regionfs.memory.BufferLease;
 import io.regionfs.memory.ConfirmedLayout;
 import io.regionfs.memory.HostSurvey;
 import io.regionfs.memory.OriginReader;
@@ -200,7 +200,13 @@ public final class ClusterRegions implements Regions {
       for (ReplicaSet part : layout.parts()) {
         NodeId host = part.primary();
         boolean mayBeNew = unwritten != null && unwritten.roleOf(host) == ReplicaSet.Role.PRIMARY;
-        parts.add(PartFailure.at(parts.size(), () -> lease == BufferLease.NONE ? openPart(inode, layout, host, mayBeNew) : at(host).openUnderLease(inode, host, layout.version(), lease)));
+        parts.add(
+            PartFailure.at(
+                parts.size(),
+                () ->
+                    lease == BufferLease.NONE
+                        ? openPart(inode, layout, host, mayBeNew)
+                        : at(host).openUnderLease(inode, host, layout.version(), lease)));
       }
     } catch (RuntimeException e) {
       parts.forEach(Region::close);

@@ -1,8 +1,5 @@
 package io.regionfs.memory.parts;
 
-import java.util.Objects;
-import io.regionfs.memory.RangeWrite;
-import io.regionfs.memory.BufferLease;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.FsException;
@@ -15,7 +12,9 @@ import io.regionfs.base.model.RequestProgress;
 import io.regionfs.memory.AppendOutcomeQuery;
 import io.regionfs.memory.AttemptGuard;
 import io.regionfs.memory.BackingFile;
+import io.regionfs.memory.BufferLease;
 import io.regionfs.memory.ChangedBytes;
+import io.regionfs.memory.RangeWrite;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.Seniority;
@@ -26,6 +25,7 @@ import io.regionfs.memory.WrittenRanges;
 import java.time.Instant;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.locks.Lock;

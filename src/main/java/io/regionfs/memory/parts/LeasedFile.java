@@ -65,11 +65,10 @@ final class LeasedFile implements BufferLease, AutoCloseable {
 
   @Override
   public Reserved reserve(List<Range> ranges) {
-    return file.followParts(
-        parts ->
-            parts.count() == 1
-                ? parts.ask(Parts.FIRST, part -> part.bufferLease().reserve(ranges))
-                : reserveInParts(parts, ranges));
+    return file.followParts(parts ->
+        parts.count() == 1
+            ? parts.ask(Parts.FIRST, part -> part.bufferLease().reserve(ranges))
+            : reserveInParts(parts, ranges));
   }
 
   /** What a part holds beyond its own offsets says nothing about the file. */
@@ -125,7 +124,9 @@ final class LeasedFile implements BufferLease, AutoCloseable {
     deliveredSize = Math.max(deliveredSize, end);
   }
 
-  /** Makes holes again of reserved memory that no write has used. Beyond the size it goes anyway. */
+  /**
+   * Makes holes again of reserved memory that no write has used. Beyond the size it goes anyway.
+   */
   void free(List<Range> unused) {
     for (Range range : unused) {
       if (range.from() < deliveredSize) {

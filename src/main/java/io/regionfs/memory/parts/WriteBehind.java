@@ -142,7 +142,9 @@ final class WriteBehind {
     }
   }
 
-  /** A program that lends its memory grants no lease, and an absent host could not take one back. */
+  /**
+   * A program that lends its memory grants no lease, and an absent host could not take one back.
+   */
   private boolean isPossible(Layout layout) {
     regions.metadata().requireVersionFor(VersionGate.WRITE_BEHIND);
     return layout.primaries().stream().allMatch(host -> regions.metadata().node(host).isLender());

@@ -30,8 +30,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The write buffers of all files of this host, and the memory that they share. That memory exists
- * only while files are written behind. Safe for use by many threads; the monitor comes after that of
- * a {@link WriteBuffer}.
+ * only while files are written behind. Safe for use by many threads; the monitor comes after that
+ * of a {@link WriteBuffer}.
  */
 public final class WriteBuffers implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(WriteBuffers.class);

@@ -3,8 +3,8 @@ package io.regionfs.memory.parts;
 import java.time.Duration;
 
 /**
- * Decides from this host's writes to one file when a lease is worth its round trips. That is so in a
- * series of quick writes, unless the last leases have ended before they paid. Not thread-safe.
+ * Decides from this host's writes to one file when a lease is worth its round trips. That is so in
+ * a series of quick writes, unless the last leases have ended before they paid. Not thread-safe.
  */
 final class WriteSeries {
   /** After a longer pause a new series begins, so a slow log is never buffered. */

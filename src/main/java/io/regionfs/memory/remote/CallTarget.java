@@ -1,7 +1,7 @@
 package io.regionfs.memory.remote;
 
-import io.regionfs.memory.BufferLease;
 import io.regionfs.base.model.InodeId;
+import io.regionfs.memory.BufferLease;
 import io.regionfs.memory.Regions;
 import io.regionfs.proto.HomeCall;
 
@@ -27,6 +27,9 @@ record CallTarget(InodeId inode, long copy, long writeLease, long layoutVersion,
     if (layoutVersion != Regions.ANY_LAYOUT && !call.hasTrim()) {
       call.setLayoutVersion(layoutVersion);
     }
-    return call.setInode(inode.value()).setCopy(copy).setWriteLease(writeLease).setBufferLease(bufferLease);
+    return call.setInode(inode.value())
+        .setCopy(copy)
+        .setWriteLease(writeLease)
+        .setBufferLease(bufferLease);
   }
 }

@@ -1,7 +1,7 @@
 package io.regionfs.memory.remote;
 
-import com.google.protobuf.UnsafeByteOperations;
 import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.posix.RawMemory;

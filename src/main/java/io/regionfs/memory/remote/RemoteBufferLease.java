@@ -18,7 +18,8 @@ record RemoteBufferLease(RemoteRegion region) implements BufferLease {
   @Override
   public @Nullable RegionStat take(boolean withBackups) {
     TakeWriteLease.Builder ask = TakeWriteLease.newBuilder().setWithBackups(withBackups);
-    var granted = region.untilAnswered(HomeCall.newBuilder().setTakeWriteLease(ask)).getWriteLease();
+    var granted =
+        region.untilAnswered(HomeCall.newBuilder().setTakeWriteLease(ask)).getWriteLease();
     return granted.hasBuffers() ? ProtoConversions.regionStat(granted.getBuffers()) : null;
   }
 

@@ -1,7 +1,5 @@
 package io.regionfs.memory.remote;
 
-import io.regionfs.memory.RangeWrite;
-import io.regionfs.memory.BufferLease;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import com.google.errorprone.annotations.MustBeClosed;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
@@ -12,12 +10,14 @@ import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.RegionStat;
 import io.regionfs.memory.AppendOutcomeQuery;
+import io.regionfs.memory.BufferLease;
 import io.regionfs.memory.ChangedBytes;
 import io.regionfs.memory.ExtendingWrite;
 import io.regionfs.memory.MappedBuffer;
 import io.regionfs.memory.MappedBuffer.Local;
 import io.regionfs.memory.OffsetChecks;
 import io.regionfs.memory.PartWrite;
+import io.regionfs.memory.RangeWrite;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.Region.Turn;
@@ -89,7 +89,12 @@ final class RemoteRegion implements Region {
    * @param home the host that has the region, or a copy of it
    */
   RemoteRegion(CallTarget target, NodeId home, boolean mayBeNew, RemoteAccess access) {
-    this(target, home, mayBeNew, access, new RemoteWriter(access.homes().environment(), target.bufferLease() == BufferLease.NONE));
+    this(
+        target,
+        home,
+        mayBeNew,
+        access,
+        new RemoteWriter(access.homes().environment(), target.bufferLease() == BufferLease.NONE));
   }
 
   private RemoteRegion(

@@ -1,7 +1,5 @@
 package io.regionfs.memory.remote;
 
-import io.regionfs.proto.WriteLeaseEnd;
-import io.regionfs.memory.BufferLease;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.base.model.Attributes;
 import io.regionfs.base.model.Errno;
@@ -12,6 +10,7 @@ import io.regionfs.base.model.NodeId;
 import io.regionfs.base.model.RegionStat;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.memory.AppendOutcomeQuery;
+import io.regionfs.memory.BufferLease;
 import io.regionfs.memory.HostSurvey;
 import io.regionfs.memory.MappedBuffer;
 import io.regionfs.memory.Region;
@@ -52,6 +51,7 @@ import io.regionfs.proto.Reply;
 import io.regionfs.proto.Staged;
 import io.regionfs.proto.TakeOver;
 import io.regionfs.proto.TakeOverProgress;
+import io.regionfs.proto.WriteLeaseEnd;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;

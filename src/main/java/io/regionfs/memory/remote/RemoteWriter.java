@@ -1,13 +1,11 @@
 package io.regionfs.memory.remote;
 
-import java.util.List;
-import java.util.ArrayList;
-import io.regionfs.memory.MappedBuffer;
-import io.regionfs.memory.RangeWrite;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.threads.Environment;
+import io.regionfs.memory.MappedBuffer;
 import io.regionfs.memory.MappedBuffer.Local;
+import io.regionfs.memory.RangeWrite;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.SlotLayout;
 import io.regionfs.net.rpc.RpcException;
@@ -17,6 +15,8 @@ import io.regionfs.proto.Grow;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.Truncate;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
@@ -211,7 +211,9 @@ final class RemoteWriter {
     long end = offset + length;
     long word = known;
     boolean moves = SlotLayout.isDirect(word) && end > SlotLayout.sizeOf(word);
-    if (moves || transfer.region().isWrittenByHome() || isInterleaved(transfer, word, offset, end)) {
+    if (moves
+        || transfer.region().isWrittenByHome()
+        || isInterleaved(transfer, word, offset, end)) {
       ForwardedWriter.write(transfer, offset, length, local);
       return DONE;
     }
@@ -242,8 +244,8 @@ final class RemoteWriter {
   }
 
   /**
-   * Whether a write that continues no sequence needs the home anyway: to clear the gap before it, or
-   * for memory. One call with the bytes then saves all other round trips.
+   * Whether a write that continues no sequence needs the home anyway: to clear the gap before it,
+   * or for memory. One call with the bytes then saves all other round trips.
    */
   private boolean isInterleaved(Transfer transfer, long word, long offset, long end) {
     RemoteRegionState region = transfer.region();

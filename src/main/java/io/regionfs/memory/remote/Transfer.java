@@ -1,6 +1,5 @@
 package io.regionfs.memory.remote;
 
-import io.regionfs.memory.BufferLease;
 import com.google.errorprone.annotations.MustBeClosed;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
@@ -10,6 +9,7 @@ import io.regionfs.base.model.NotPrimaryException;
 import io.regionfs.base.model.RegionStat;
 import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.AttemptGuard;
+import io.regionfs.memory.BufferLease;
 import io.regionfs.memory.BufferTurn;
 import io.regionfs.memory.CardTableLayout;
 import io.regionfs.memory.MappedBuffer.Local;

@@ -1,16 +1,16 @@
 package io.regionfs.memory.remote;
 
-import java.util.function.LongPredicate;
-import io.regionfs.memory.parts.WriteBuffers;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
+import io.regionfs.memory.parts.WriteBuffers;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.TakeWriteLease;
 import io.regionfs.proto.WriteLeaseEnd;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /** The write leases that this host has. Homes recall them by their numbers. */

@@ -145,7 +145,11 @@ final class BackupHosts implements AutoCloseable {
   Adopted adopt(InodeId inode, NodeId host, long size, long stripeBytes, long bufferLease) {
     long number = newNumber();
     AdoptCopy ask =
-        AdoptCopy.newBuilder().setHome(layoutService.self().value()).setSize(size).setBufferLease(bufferLease).build();
+        AdoptCopy.newBuilder()
+            .setHome(layoutService.self().value())
+            .setSize(size)
+            .setBufferLease(bufferLease)
+            .build();
     CopyAdopted state = others.adoptCopy(inode, host, number, ask);
     Backup backup =
         new Backup(

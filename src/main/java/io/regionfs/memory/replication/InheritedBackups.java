@@ -79,7 +79,8 @@ final class InheritedBackups {
 
   private void adopt(NodeId host) {
     long size = region.slot().size();
-    BackupHosts.Adopted adopted = hosts.adopt(inode, host, size, stripeBytes, region.slot().bufferLease());
+    BackupHosts.Adopted adopted =
+        hosts.adopt(inode, host, size, stripeBytes, region.slot().bufferLease());
     Backup backup = adopted.backup();
     region.changes().appends().addMissing(adopted.state().getAppendsList());
     boolean usable = false;

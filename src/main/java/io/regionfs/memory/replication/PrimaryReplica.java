@@ -1,6 +1,5 @@
 package io.regionfs.memory.replication;
 
-import io.regionfs.memory.WrittenRanges.Range;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.FsException;
@@ -14,6 +13,7 @@ import io.regionfs.memory.OffsetChecks;
 import io.regionfs.memory.PageRuns;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.WordCall;
+import io.regionfs.memory.WrittenRanges.Range;
 import io.regionfs.memory.store.CallerFence;
 import io.regionfs.memory.store.ChangeOrder;
 import io.regionfs.memory.store.LentRegion;

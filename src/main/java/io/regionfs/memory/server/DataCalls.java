@@ -19,7 +19,6 @@ import io.regionfs.memory.PageDigest;
 import io.regionfs.memory.PageRuns;
 import io.regionfs.memory.Regions;
 import io.regionfs.memory.WrittenRanges;
-import io.regionfs.memory.remote.WriteLeases;
 import io.regionfs.memory.replication.Backup;
 import io.regionfs.memory.replication.PrimaryReplica;
 import io.regionfs.memory.replication.WriteLeaseHolder;
@@ -57,8 +56,6 @@ import io.regionfs.proto.HomeReply;
 import io.regionfs.proto.ReadFiles;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.Store;
-import io.regionfs.proto.TakeWriteLease;
-import io.regionfs.proto.WriteLeaseEnd;
 import java.util.BitSet;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -384,11 +381,11 @@ final class DataCalls {
     Expose ask = call.getExpose();
     OffsetChecks.checkAllocation(ask.getOffset(), ask.getLength());
     region.changes().requireHome();
-    if (caller.equals(NodeId.NONE)) {
-      region.words().onExposingToProgram();
-    }
     if (call.getWriteLease() != 0) {
       return underLease(region, call.getWriteLease(), () -> exposed(region, ask, access));
+    }
+    if (caller.equals(NodeId.NONE)) {
+      region.words().onExposingToProgram();
     }
     PrimaryReplica primary = PrimaryReplica.of(region);
     if (ask.getWrite() && primary != null) {

@@ -1,12 +1,11 @@
 package io.regionfs.memory.server;
 
-import io.regionfs.proto.ReservedAhead;
-import io.regionfs.memory.BufferLease;
 import com.google.errorprone.annotations.CheckReturnValue;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NotPrimaryException;
 import io.regionfs.base.model.RegionStat;
+import io.regionfs.memory.BufferLease;
 import io.regionfs.memory.CardTableLayout;
 import io.regionfs.memory.WrittenRanges;
 import io.regionfs.memory.replication.Backup;
@@ -34,6 +33,7 @@ import io.regionfs.proto.NotPrimary;
 import io.regionfs.proto.Ping;
 import io.regionfs.proto.RegionReport;
 import io.regionfs.proto.Reply;
+import io.regionfs.proto.ReservedAhead;
 import io.regionfs.proto.SizeSwap;
 import io.regionfs.proto.TakeOverProgress;
 import io.regionfs.proto.WriteLease;

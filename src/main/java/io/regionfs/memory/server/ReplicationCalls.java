@@ -1,12 +1,12 @@
 package io.regionfs.memory.server;
 
-import io.regionfs.proto.CopyAdopted;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.memory.OffsetChecks;
 import io.regionfs.memory.replication.Replicator;
 import io.regionfs.memory.store.LentMemory;
 import io.regionfs.proto.AdoptCopy;
+import io.regionfs.proto.CopyAdopted;
 import io.regionfs.proto.HomeCall;
 import io.regionfs.proto.InodeList;
 import io.regionfs.proto.Reply;

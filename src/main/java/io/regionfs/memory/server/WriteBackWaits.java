@@ -10,8 +10,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 
 /**
- * Lets calls wait for write-backs of {@link MappedFiles} and for recalls of buffers. A caller takes silence for a lost message
- * and gives up its connection, so it gets EAGAIN before its deadline. Thread-safe, without locks.
+ * Lets calls wait for write-backs of {@link MappedFiles} and for recalls of buffers. A caller takes
+ * silence for a lost message and gives up its connection, so it gets EAGAIN before its deadline.
+ * Thread-safe, without locks.
  */
 final class WriteBackWaits {
   private static final Duration HELD = Duration.ofMillis(250);

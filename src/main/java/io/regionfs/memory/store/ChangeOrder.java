@@ -1,13 +1,13 @@
 package io.regionfs.memory.store;
 
-import java.util.List;
-import io.regionfs.memory.WrittenRanges.Range;
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.memory.ChangedBytes;
 import io.regionfs.memory.ExtendingWrite;
 import io.regionfs.memory.WordCall;
+import io.regionfs.memory.WrittenRanges.Range;
 import java.time.Instant;
+import java.util.List;
 
 /**
  * Makes the changes of a region that has backups, one at a time and at all its replicas. The

@@ -1,21 +1,21 @@
 package io.regionfs.memory.store;
 
-import org.jspecify.annotations.Nullable;
-import java.util.function.Supplier;
-import io.regionfs.memory.SlotLayout;
-import io.regionfs.memory.Regions;
-import io.regionfs.memory.BufferLease;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.NotPrimaryException;
 import io.regionfs.base.threads.Environment;
+import io.regionfs.memory.BufferLease;
+import io.regionfs.memory.Regions;
+import io.regionfs.memory.SlotLayout;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps hosts away from a region that know an older layout of its file. The least version is in the

@@ -9,8 +9,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The primary's side of a {@link BufferLease}. All its state is in the region's slot, so it outlives
- * the process. {@link LayoutFence} keeps other operations out, and {@link BufferRecalls} ends it.
+ * The primary's side of a {@link BufferLease}. All its state is in the region's slot, so it
+ * outlives the process. {@link LayoutFence} keeps other operations out, and {@link BufferRecalls}
+ * ends it.
  *
  * @param layoutVersion that the holder knows
  */

@@ -1,8 +1,5 @@
 package io.regionfs.memory.store;
 
-import io.regionfs.memory.BufferLease;
-import java.util.function.BiConsumer;
-import io.regionfs.memory.WrittenRanges.Range;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.ExtentSet;
 import io.regionfs.base.model.FsException;
@@ -10,12 +7,14 @@ import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.RegionStat;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.memory.BackingFile;
+import io.regionfs.memory.BufferLease;
 import io.regionfs.memory.OffsetChecks;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.SlotLayout;
 import io.regionfs.memory.TransferBuffer;
 import io.regionfs.memory.WrittenRanges;
+import io.regionfs.memory.WrittenRanges.Range;
 import io.regionfs.memory.store.files.TmpfsPages;
 import io.regionfs.memory.store.keys.ExposedRange;
 import io.regionfs.memory.store.keys.KeyRequest;
@@ -26,6 +25,7 @@ import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.Fabric;
 import java.util.List;
 import java.util.concurrent.Executor;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 

@@ -1,6 +1,5 @@
 package io.regionfs.memory.store;
 
-import io.regionfs.memory.BufferLease;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.FsException;
@@ -9,6 +8,7 @@ import io.regionfs.base.model.RegionStat;
 import io.regionfs.base.posix.RawMemory;
 import io.regionfs.memory.AppendOutcomeQuery;
 import io.regionfs.memory.BackingFile;
+import io.regionfs.memory.BufferLease;
 import io.regionfs.memory.ByteCounts;
 import io.regionfs.memory.ChangedBytes;
 import io.regionfs.memory.DeferredTurn;
@@ -243,7 +243,9 @@ public final class LocalRegion implements Region {
 
   @Override
   public @Nullable WordWatch tryWatchWord(WordCall load, WordWatch.Listener listener) {
-    return !region.slot().isBuffered() && region.words().canUseAtOnce(load) ? watchWord(load, listener) : null;
+    return !region.slot().isBuffered() && region.words().canUseAtOnce(load)
+        ? watchWord(load, listener)
+        : null;
   }
 
   @Override

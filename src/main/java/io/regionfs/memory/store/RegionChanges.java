@@ -1,7 +1,5 @@
 package io.regionfs.memory.store;
 
-import java.util.List;
-import io.regionfs.memory.WrittenRanges.Range;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.FsException;
@@ -10,8 +8,10 @@ import io.regionfs.memory.ChangedBytes;
 import io.regionfs.memory.ExtendingWrite;
 import io.regionfs.memory.PageRuns;
 import io.regionfs.memory.WordCall;
+import io.regionfs.memory.WrittenRanges.Range;
 import io.regionfs.memory.words.WordWatches;
 import java.time.Instant;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**

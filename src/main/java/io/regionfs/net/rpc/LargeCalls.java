@@ -11,8 +11,8 @@ import java.util.concurrent.ThreadLocalRandom;
 
 /**
  * Sends requests and receives replies that are larger than a message. Each piece is a call of its
- * own, so connections need neither larger buffers nor more of them. {@link
- * LargeMessages} is the server's side.
+ * own, so connections need neither larger buffers nor more of them. {@link LargeMessages} is the
+ * server's side.
  */
 public final class LargeCalls {
   /** The bytes of a piece: a message also has room for the other fields of {@link Piece}. */

@@ -27,8 +27,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Handles the requests that an earlier process has received and not answered. If that process has
  * made the change, only the answer is sent. All other requests are served as usual: they may be
- * repeated, or have changed nothing yet. An append that was not buffered, or the change of a word, finds out at the file's
- * home. Safe for use by many threads.
+ * repeated, or have changed nothing yet. An append that was not buffered, or the change of a word,
+ * finds out at the file's home. Safe for use by many threads.
  */
 final class ResentRequests {
   private static final Logger LOG = LoggerFactory.getLogger(ResentRequests.class);

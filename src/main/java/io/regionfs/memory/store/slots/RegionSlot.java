@@ -1,12 +1,12 @@
 package io.regionfs.memory.store.slots;
 
-import io.regionfs.memory.BufferLease;
 import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.HeapLimit;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.RegionStat;
 import io.regionfs.base.posix.RawMemory;
+import io.regionfs.memory.BufferLease;
 import io.regionfs.memory.SlotLayout;
 import io.regionfs.memory.WrittenRanges;
 import java.time.Instant;

@@ -1,11 +1,11 @@
 package io.regionfs.metadata.server.delegations;
 
-import io.regionfs.metadata.state.records.Nodes;
 import io.regionfs.metadata.CommandRevision;
 import io.regionfs.metadata.server.term.Alarm;
 import io.regionfs.metadata.server.term.Proposals;
 import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.metadata.state.Namespace;
+import io.regionfs.metadata.state.records.Nodes;
 import io.regionfs.proto.Delegated;
 import io.regionfs.proto.HostAllowanceList;
 import io.regionfs.proto.Operation;
@@ -64,7 +64,10 @@ public final class AbsentHolders {
     } else if (operation.getDelegated().getAllReturned()) {
       releasedAt.put(operation.getDelegated().getNode(), term.now());
     }
-    if (!releasedAt.isEmpty() && (operation.hasAddNode() || operation.hasExpireNode() || operation.getDelegated().getAllReturned())) {
+    if (!releasedAt.isEmpty()
+        && (operation.hasAddNode()
+            || operation.hasExpireNode()
+            || operation.getDelegated().getAllReturned())) {
       Nodes nodes = term.names().nodes();
       releasedAt.keySet().removeIf(node -> nodes.isLiving(node) || nodes.find(node) == null);
     }

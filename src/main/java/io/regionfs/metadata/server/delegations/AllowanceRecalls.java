@@ -103,7 +103,11 @@ public final class AllowanceRecalls {
       return CompletableFuture.completedFuture(0L);
     }
     HomeCall stat =
-        HomeCall.newBuilder().setInode(inode).setStat(Ping.getDefaultInstance()).setOnlyMemory(true).build();
+        HomeCall.newBuilder()
+            .setInode(inode)
+            .setStat(Ping.getDefaultInstance())
+            .setOnlyMemory(true)
+            .build();
     return calls
         .call(host, Request.newBuilder().setHome(stat), ATTEMPT)
         .thenCompose(reply ->

@@ -1,6 +1,5 @@
 package io.regionfs.metadata.state.commands;
 
-import java.util.List;
 import com.google.protobuf.ByteString;
 import io.regionfs.base.model.Errno;
 import io.regionfs.metadata.Metadata;
@@ -20,6 +19,7 @@ import io.regionfs.proto.RemoveXattr;
 import io.regionfs.proto.Reply;
 import io.regionfs.proto.SetAttributes;
 import io.regionfs.proto.SetXattr;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**

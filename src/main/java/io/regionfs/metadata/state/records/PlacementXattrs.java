@@ -5,7 +5,9 @@ import io.regionfs.base.model.ReplicaSet;
 import io.regionfs.metadata.Metadata;
 import io.regionfs.proto.Create;
 
-/** The extended attributes by which users ask for replicas, stripes, whole words and write-behind. */
+/**
+ * The extended attributes by which users ask for replicas, stripes, whole words and write-behind.
+ */
 public final class PlacementXattrs {
   /** The attribute {@link Metadata#REPLICAS} of files and directories. */
   public static final ByteString REPLICAS = ByteString.copyFromUtf8(Metadata.REPLICAS);
