@@ -40,6 +40,8 @@ MOST_SMALL_FILES = 20
 # The sizes of the files of 'refused'. The last is beyond the quota.
 ARRAY_PAGES = (2, 4, 8, 40)
 TICK_SECONDS = 3
+# From this size on, 'streamed' closes its file and begins another.
+STREAM_BYTES = 1 << 20
 # Between the words that 'unheld' stores: those of all hosts are in one page.
 WORD_SPACING = 64
 # How long registers are used, and how long one host has a directory of them for itself.
@@ -612,6 +614,67 @@ def small():
         yield
 
 
+def streamed() -> Iterator[None]:
+    """Writes files on the next host in bursts, which are buffered, and reads those of all hosts while they grow."""
+    fd, number, size = None, 0, 0
+    while True:
+        path = os.path.join(directory, kind)
+        if random.random() < 0.5:
+            begin("follow")
+            answer(follow_stream)
+            yield
+            continue
+        if fd is None:
+            number, size = number + 1, 0
+        name, ends = f"{host}/{number}", size > STREAM_BYTES
+        pieces = [random.choice((1, 100, PAGE, 20_000)) for _ in range(0 if ends else random.randrange(10, 60))]
+        action = random.choice(("sync", "close")) if ends else "burst"
+        begin(action, name, size + sum(pieces))
+        try:
+            if fd is None:
+                with contextlib.suppress(FileNotFoundError):
+                    os.remove(os.path.join(path, f"{host}/{number - 2}"))
+                flags = os.O_CREAT | os.O_EXCL | os.O_WRONLY | random.choice((0, os.O_APPEND))
+                fd = os.open(os.path.join(path, name), flags, 0o644)
+            for piece in pieces:
+                if os.write(fd, stream_bytes(name, size, piece)) != piece:
+                    raise OSError(errno.EMSGSIZE, "short write")
+                size += piece
+                time.sleep(0.004)
+            if action == "sync":
+                os.fsync(fd)
+            if ends:
+                closing, fd = fd, None
+                os.close(closing)
+            end("done")
+        except OSError as error:
+            end("unknown", name_of(error))
+            if fd is not None:
+                with contextlib.suppress(OSError):
+                    os.close(fd)
+            fd = None
+        yield
+
+
+def stream_bytes(name: str, offset: int, count: int) -> bytes:
+    unit = hashlib.sha256(name.encode()).hexdigest()[:61].encode()
+    return (unit * (count // len(unit) + 2))[offset % len(unit) :][:count]
+
+
+def follow_stream(path: str) -> str:
+    """Says how long the newest file of some host is."""
+    writer = str(random.randint(1, hosts))
+    name = f"{writer}/{max(map(int, os.listdir(os.path.join(path, writer))), default=0)}"
+    with open(os.path.join(path, name), "rb", buffering=0) as file:
+        size = os.fstat(file.fileno()).st_size
+        try:
+            content = file.readall()
+        except OSError:
+            os.getxattr(file.fileno(), "user.regionfs.lost_stores")
+            return f"{name} marked"
+        return f"{name} {size}" if len(content) >= size and content == stream_bytes(name, 0, len(content)) else "wrong"
+
+
 def go_on():
     """Waits between two calls. Returns false if the program is to end."""
     if not select.select([0], [], [], random.uniform(0.1 * pause, pause))[0]:
@@ -662,6 +725,7 @@ KINDS = {
     "evict": evict,
     "refused": refused,
     "small": small,
+    "streamed": streamed,
 }
 start_signals()
 os.register_at_fork(after_in_child=start_signals)

@@ -46,6 +46,20 @@ class CheckTest {
   }
 
   @Test
+  void aGrowingFileHasEachWriteThatHasReturned() {
+    Check check = new StreamCheck();
+    Call burst = call(1, 0, "burst 1/1 500", "DONE");
+    Call racing = call(2, 1, "follow", "DONE 1/1 200");
+    assertThat(check.findings(List.of(burst, racing), bytes("1/1 500\n"))).isEmpty();
+    assertThat(check.findings(List.of(burst), bytes("1/1 200\n"))).hasSize(1);
+    assertThat(check.findings(List.of(burst, call(2, 9, "follow", "DONE 1/1 200")))).hasSize(1);
+    assertThat(check.findings(List.of(burst, call(2, 9, "follow", "DONE wrong")))).hasSize(1);
+    List<Call> marked = List.of(burst, call(2, 9, "follow", "DONE 1/1 marked"));
+    assertThat(check.findings(marked)).isEmpty();
+    assertThat(check.findings(marked, bytes(""))).hasSize(1);
+  }
+
+  @Test
   void allPartiesOfARoundPassOrNone() {
     Check check = new BarrierCheck();
     Call first = call(1, 0, "meet 2", "DONE passed 7 0");

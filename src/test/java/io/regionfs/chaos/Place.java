@@ -3,6 +3,7 @@ package io.regionfs.chaos;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.stream.Stream;
 
 /** The directories that programs work in. They differ in where the bytes of their files are. */
 enum Place {
@@ -37,9 +38,12 @@ enum Place {
                       Work.FILL,
                       Work.EVICT,
                       Work.REFUSED)));
-      case PLAIN -> List.copyOf(EnumSet.range(Work.APPEND, Work.CACHED));
-      case LIMITED -> List.of(Work.APPEND, Work.BLOCKS, Work.FILL, Work.EVICT, Work.REFUSED);
-      case STRIPED -> List.of(Work.APPEND, Work.BLOCKS, Work.ATOMIC);
+      case PLAIN ->
+          Stream.concat(EnumSet.range(Work.APPEND, Work.CACHED).stream(), Stream.of(Work.STREAMED))
+              .toList();
+      case LIMITED ->
+          List.of(Work.APPEND, Work.BLOCKS, Work.FILL, Work.EVICT, Work.REFUSED, Work.STREAMED);
+      case STRIPED -> List.of(Work.APPEND, Work.BLOCKS, Work.ATOMIC, Work.STREAMED);
       case BOTH -> List.of(Work.APPEND, Work.BLOCKS);
     };
   }

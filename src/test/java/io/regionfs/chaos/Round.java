@@ -173,6 +173,9 @@ final class Round {
     if (job.work() == Work.SEALED) {
       set(file, "sealed", "1");
     }
+    if (job.work() == Work.STREAMED) {
+      makeStreams(job);
+    }
     if (job.work() == Work.FILL) {
       limit(job.in(top(1)), QuotaCheck.MOST_PAGES * QuotaCheck.PAGE_BYTES, QuotaCheck.MOST_FILES);
     }
@@ -184,6 +187,18 @@ final class Round {
       ProgramUser.give(Files.createDirectory(cache.resolveSibling("kept")));
       set(cache, "evict", "lru");
       limit(cache, EvictionCheck.MOST_BYTES, EvictionCheck.MOST_FILES);
+    }
+  }
+
+  /** Each host has a directory whose files are on the next host. */
+  private void makeStreams(Job job) throws IOException {
+    Path streams = job.in(top(1));
+    if (job.place().hasCopies()) {
+      set(streams, "writebehind", "1");
+    }
+    for (int host = 1; host <= cluster.hosts(); host++) {
+      Path own = ProgramUser.give(Files.createDirectory(streams.resolve(Integer.toString(host))));
+      set(own, "home", "host-" + (1 + host % cluster.hosts()));
     }
   }
 
@@ -213,7 +228,7 @@ final class Round {
 
   private static boolean isSpread(Job job) {
     return job.place() == Place.STRIPED
-        || Set.of(Work.FILL, Work.EVICT, Work.REFUSED).contains(job.work());
+        || Set.of(Work.FILL, Work.EVICT, Work.REFUSED, Work.STREAMED).contains(job.work());
   }
 
   private List<Path> withHome(int host, List<Path> paths)
@@ -285,7 +300,7 @@ final class Round {
   /** A lost file gives EIO, and never other bytes than were written. */
   private void checkLost(Job job, PowerLoss loss) throws IOException, InterruptedException {
     List<Call> calls = loss.ofLostFile(crew.calls(job));
-    if (job.work() == Work.EVICT || job.work() == Work.REFUSED) {
+    if (Set.of(Work.EVICT, Work.REFUSED, Work.STREAMED).contains(job.work())) {
       report.checked(job, calls, job.work().check().findings(calls));
       return;
     }

@@ -23,7 +23,8 @@ enum Work {
   EVICT("files made, read and moved out in a full directory that evicts"),
   REFUSED("mapped files filled beyond a quota, and found whole or marked"),
   SMALL("small files with copies made and removed in delegated directories"),
-  PERSISTED("checkpoints rotated, and generations of them verified");
+  PERSISTED("checkpoints rotated, and generations of them verified"),
+  STREAMED("bursts of buffered writes, and reads of the growing files");
 
   /** Bytes from one block to the next. So the 32 blocks lie in eight stripes. */
   static final int BLOCK_SPACING = 16 << 10;
@@ -54,13 +55,15 @@ enum Work {
       case FILL -> new QuotaCheck();
       case EVICT -> new EvictionCheck();
       case SMALL -> new SmallFileCheck();
+      case STREAMED -> new StreamCheck();
     };
   }
 
   /** Whether its programs use a directory and not a file. */
   boolean usesDirectory() {
     return EnumSet.of(
-            NAMES, REGISTERS, ORIGIN, SEALED, CACHED, FILL, EVICT, REFUSED, SMALL, PERSISTED)
+            NAMES, REGISTERS, ORIGIN, SEALED, CACHED, FILL, EVICT, REFUSED, SMALL, PERSISTED,
+            STREAMED)
         .contains(this);
   }
 
@@ -82,7 +85,7 @@ enum Work {
       case NAMES, SEALED, CACHED, PERSISTED, REFUSED -> List.of("ls", path.toString());
       case REGISTERS ->
           List.of("sh", "-c", "find \"$0\" -type l -printf '%P %l\\n' | sort", path.toString());
-      case FILL, EVICT ->
+      case FILL, EVICT, STREAMED ->
           List.of("sh", "-c", "find \"$0\" -type f -printf '%P %s\\n' | sort", path.toString());
       // A file whose creation never returned may be unreadable.
       case SMALL -> List.of("sh", "-c", "cd \"$0\" && grep -rs '' | sort", path.toString());
