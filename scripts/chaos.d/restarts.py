@@ -91,6 +91,23 @@ def appends(name: str, size: int, at_home: bool) -> Program:
     return program
 
 
+def buffered_appends(name: str) -> Program:
+    """Reads its records only at the end, so that they are buffered."""
+
+    def program(here: Path, other: Path) -> Iterator[None]:
+        file = os.open(here / made_at(other, name, b""), os.O_WRONLY | os.O_APPEND)
+        records = [number.to_bytes(2, "big") * 50 for number in range(5000)]
+        while True:
+            for number, record in enumerate(records):
+                expect(os.write(file, record), len(record))
+                if number % 250 == 0:
+                    yield
+            expect((other / name).read_bytes(), b"".join(records))
+            os.ftruncate(file, 0)
+
+    return program
+
+
 def removed_files(here: Path, other: Path) -> Iterator[None]:
     files = [os.open(here / made_at(home, f"removed-{home.name}", b"kept"), os.O_RDWR) for home in (here, other)]
     for home in (here, other):
@@ -203,6 +220,7 @@ ON_A: dict[str, Program] = {
     "large appends": appends("large", 40_000, False),
     "appends by passthrough": appends("passed", 100, True),
     "appends to a replicated file": appends("replicated/file", 100, False),
+    "buffered appends": buffered_appends("buffered"),
     "removed files": removed_files,
     "a directory stream": directory_stream,
     "a mapping": mapping,
@@ -214,6 +232,7 @@ ON_A: dict[str, Program] = {
 ON_B: dict[str, Program] = {
     "small appends of another host": appends("to-a", 100, False),
     "large appends of another host": appends("large-to-a", 40_000, False),
+    "buffered appends of another host": buffered_appends("buffered-to-a"),
     "turns of another host": taking_turns,
 }
 

@@ -9,7 +9,7 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The write lease of one region in its buffering mode (decision 88). Its holder may answer writes
+ * The write lease of one region in its buffering mode (decision 89). Its holder may answer writes
  * before the region has them. The lease's number stands in the slots of the primary and the
  * backups, and everybody else who meets it has the lease recalled first.
  *

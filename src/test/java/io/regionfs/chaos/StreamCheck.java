@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A file that is read has every write that had returned, although its writer has not closed it. It
@@ -19,7 +20,7 @@ final class StreamCheck implements Check {
         .forEach(call -> findings.add("writes were lost, but no host was: " + call));
     Map<String, List<Call>> writes = writes(calls);
     for (String line : new String(left, StandardCharsets.UTF_8).lines().toList()) {
-      String[] file = line.split(" ");
+      String[] file = line.split(" ", 2);
       check(writes.get(file[0]), Long.parseLong(file[1]), Long.MAX_VALUE, line, findings);
     }
     return findings;
@@ -46,7 +47,7 @@ final class StreamCheck implements Check {
 
   /** A sync that fails has reported the loss, and has accepted it. */
   private static void check(
-      List<Call> writes, long size, long seenAt, Object reader, List<String> findings) {
+      @Nullable List<Call> writes, long size, long seenAt, Object reader, List<String> findings) {
     if (writes == null || writes.stream().anyMatch(call -> call.is("sync") && !call.isDone())) {
       return;
     }

@@ -19,7 +19,6 @@ import io.regionfs.proto.HomeCall;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
-import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -99,8 +98,8 @@ class WriteBehindTest extends WorstMoments {
     return reader.metadata().xattrNames(file).stream().anyMatch(one -> Arrays.equals(one, name));
   }
 
-  private Predicate<Network.Call> toHomes() {
-    return call -> call.from().equals(writer.name) && call.request().hasHome();
+  private boolean isToHome(Network.Call call) {
+    return call.from().equals(writer.name) && call.request().hasHome();
   }
 
   /** A sixteenth of the GiB, for a sixteenth of its 2,000 round trips. */
@@ -108,7 +107,7 @@ class WriteBehindTest extends WorstMoments {
   @ValueSource(ints = {BLOCK, 47_008, 520 << 10, MIB})
   void aSequenceNeedsAtMostTwoRoundTripsForEachMebibyte(int piece) {
     beginWith(2 * AMPLE_BYTES);
-    List<Network.Call> calls = cluster.network.record(toHomes());
+    List<Network.Call> calls = cluster.network.record(this::isToHome);
     long before = cluster.network.transfers();
     for (long offset = 0; offset < 64 * MIB; offset += piece) {
       program.write(opened, offset, piece, 7, false);
@@ -122,7 +121,7 @@ class WriteBehindTest extends WorstMoments {
   @ParameterizedTest
   @ValueSource(strings = {"word 8", "stripe 3x64K", "replicas 2", "replicas 3"})
   void everyHostSeesEachWriteThatHasReturned(String attribute) {
-    begin(attribute.split(" ")[0], attribute.split(" ")[1], "writebehind", "1");
+    begin((attribute + " writebehind 1").split(" ", -1));
     for (NodeHost host : List.of(reader, home, writer)) {
       cluster.pass(Duration.ofSeconds(2));
       buffer();
@@ -136,7 +135,7 @@ class WriteBehindTest extends WorstMoments {
   void theWritersOwnStatNeedsNoCallAndStaysTrue() {
     begin();
     buffer();
-    List<Network.Call> calls = cluster.network.record(toHomes());
+    List<Network.Call> calls = cluster.network.record(this::isToHome);
     Attributes own = writer.files().attributes(file);
     assertThat(calls).noneMatch(call -> call.request().getHome().hasReturnWriteLease());
     assertThat(isBuffered()).isTrue();
@@ -154,6 +153,8 @@ class WriteBehindTest extends WorstMoments {
     assertThat(home.lent().usedBytes()).isEqualTo((long) blocks * BLOCK);
     cluster.pass(Duration.ofSeconds(11));
     assertThat(writer.memory().resolve(MemoryDirectory.WRITE_BUFFERS)).doesNotExist();
+    opened.flush(1);
+    assertWholeAt(writer);
   }
 
   @Test
@@ -245,7 +246,7 @@ class WriteBehindTest extends WorstMoments {
   @ParameterizedTest
   @ValueSource(strings = {"word 8", "stripe 3x64K", "replicas 2"})
   void aWriterThatReturnsWithoutItsMemoryLeavesAMarkUntilItIsAccepted(String attribute) {
-    begin(attribute.split(" ")[0], attribute.split(" ")[1], "writebehind", "1");
+    begin((attribute + " writebehind 1").split(" ", -1));
     buffer();
     boolean hasPart = cluster.consensus.layoutOf(file).primaries().contains(writer.id());
     writer.kill();

@@ -130,7 +130,7 @@ public final class MetaCommand implements Callable<Integer> {
       names = "--release-after",
       paramLabel = "SECONDS",
       description =
-          "Release a lost host's delegated directories to other hosts after this time."
+          "Release a lost host's delegated directories, and the files with its buffered writes, after this time."
               + " Default: ${DEFAULT-VALUE}.")
   private String releaseAfter = Long.toString(MetadataOptions.DEFAULT_RELEASE_AFTER.toSeconds());
 

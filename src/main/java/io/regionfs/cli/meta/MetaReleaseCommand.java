@@ -14,17 +14,17 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
-/** Gives the directories of a lost host to all others. */
+/** Gives up the changes that only a lost host has, so that the others can go on. */
 @Command(
     name = "release",
     sortOptions = false,
     description = {
-      "Release a lost host's directories to the other hosts.",
+      "Release the directories and files that wait for a lost host.",
       "%nA host changes its delegated directories locally, and commits the changes within"
-          + " a second. If the host is lost, the trees of its own files that it was changing"
-          + " fail with EIO until it returns,"
+          + " a second. If the host is lost, the trees of its own files that it was changing,"
+          + " and the files with its buffered writes, fail with EIO until it returns,"
           + " or for five minutes (meta --release-after). This command releases them now. The"
-          + " host's uncommitted changes are lost.%n"
+          + " host's uncommitted changes and buffered writes are lost.%n"
     })
 final class MetaReleaseCommand implements Callable<Integer> {
   @Mixin private final MetaReplicaAccess access = new MetaReplicaAccess();
@@ -52,10 +52,10 @@ final class MetaReleaseCommand implements Callable<Integer> {
       throw new CommandException("no host has the name " + name + ": see 'regionfs host list'");
     }
     if (nodes.stream().allMatch(ClusterNode::alive)) {
-      throw new CommandException("host " + name + " is up, so its directories need no release");
+      throw new CommandException("host " + name + " is up, so it needs no release");
     }
     nodes.stream().filter(node -> !node.alive()).forEach(node -> metadata.release(node.id()));
-    access.out().println("the directories of " + name + " are free");
+    access.out().println("the directories and files of " + name + " are free");
     access.out().flush();
     return ExitCodes.DONE;
   }

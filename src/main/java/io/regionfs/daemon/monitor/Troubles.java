@@ -29,7 +29,7 @@ public record Troubles(Deployment deployment) {
   private static final double NEARLY_FULL = 0.95;
 
   private static final String LOST_STORES =
-      "stores into mappings were refused, or may have been lost with a host, in ";
+      "stores into mappings or buffered writes were refused, or may have been lost with a host, in ";
 
   public static boolean isAboutLostStores(Trouble trouble) {
     return trouble.text().startsWith(LOST_STORES);

@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Answers the writes to one open file before its hosts have them, while this host is its only user
- * (decision 88). It takes the leases, one after the other, and fills their {@link WriteBuffer}s.
+ * (decision 89). It takes the leases, one after the other, and fills their {@link WriteBuffer}s.
  * Every other operation on the file ends the lease first, except a stat. Safe for use by many
  * threads.
  */

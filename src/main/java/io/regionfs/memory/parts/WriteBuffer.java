@@ -51,7 +51,10 @@ final class WriteBuffer {
   }
 
   private final Environment environment;
+
+  /** Its memory may be gone once the buffer has ended. */
   private final WriteBufferFile.Lease record;
+
   private final Segments pool;
 
   @GuardedBy("this")
@@ -67,6 +70,9 @@ final class WriteBuffer {
   /** The file's size and times after the last write. Null until the lease is granted. */
   @GuardedBy("this")
   private @Nullable RegionStat stat;
+
+  @GuardedBy("this")
+  private boolean wasWritten;
 
   @GuardedBy("this")
   private long usedAt;
@@ -117,7 +123,7 @@ final class WriteBuffer {
 
   /** Null if the buffer takes no more writes, or has none yet. */
   synchronized @Nullable RegionStat stat() {
-    return isOpen() && record.writtenAt() != 0 ? stat : null;
+    return isOpen() && wasWritten ? stat : null;
   }
 
   /** A process that was stopped may have lost the lease, so an idle buffer is never used again. */
@@ -205,6 +211,7 @@ final class WriteBuffer {
     long size = Math.max(before.size(), end);
     stat = new RegionStat(size, before.allocatedBytes(), time, time);
     record.onWritten(size, nanos);
+    wasWritten = true;
   }
 
   /** The buffer takes no more writes. Does not wait. */
@@ -238,7 +245,7 @@ final class WriteBuffer {
     while (true) {
       CompletableFuture<Void> next;
       synchronized (this) {
-        boolean matters = !segments.isEmpty() || (needsReturn && record.writtenAt() != 0);
+        boolean matters = !segments.isEmpty() || (needsReturn && wasWritten);
         if (endedAt != null || (failure != null && !matters)) {
           return;
         }

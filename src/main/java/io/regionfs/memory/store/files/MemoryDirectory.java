@@ -49,6 +49,10 @@ public final class MemoryDirectory implements AutoCloseable {
   /** Writes that were answered, and that their files' hosts may not have yet. */
   public static final String WRITE_BUFFERS = "write-buffers";
 
+  /** The files with changes that may exist on no other host. */
+  public static final List<String> UNSENT =
+      Stream.concat(JOURNAL.stream(), Stream.of(WRITE_BUFFERS)).toList();
+
   /** The replica of another node's journal: the node, and the id of the replica. */
   public static final Pattern HELD_JOURNAL = Pattern.compile("journal\\.(\\d{1,9})\\.(\\d{1,19})");
 
@@ -276,9 +280,8 @@ public final class MemoryDirectory implements AutoCloseable {
       deleteAll(path, MemoryDirectory::isHeldJournal);
       Files.deleteIfExists(path.resolve(SLOTS));
       Files.deleteIfExists(path.resolve(UNFINISHED_SLOTS));
-      Files.deleteIfExists(path.resolve(WRITE_BUFFERS));
-      for (String journal : JOURNAL) {
-        Files.deleteIfExists(path.resolve(journal));
+      for (String name : UNSENT) {
+        Files.deleteIfExists(path.resolve(name));
       }
       Files.deleteIfExists(path.resolve(LOCK));
       if (holdsForeign(path) || Files.exists(own) || Files.exists(path.resolve(CACHED))) {
@@ -325,10 +328,9 @@ public final class MemoryDirectory implements AutoCloseable {
               && !entry.endsWith(LOCK)
               && !entry.endsWith(SLOTS)
               && !entry.endsWith(UNFINISHED_SLOTS)
-              && !entry.endsWith(WRITE_BUFFERS)
               && !entry.endsWith(CACHED)
               && !entry.endsWith(OWN_FILES)
-              && !JOURNAL.contains(String.valueOf(entry.getFileName())));
+              && !UNSENT.contains(String.valueOf(entry.getFileName())));
     }
   }
 

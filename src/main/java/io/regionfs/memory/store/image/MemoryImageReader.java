@@ -138,7 +138,7 @@ final class MemoryImageReader implements AutoCloseable {
     if (name.equals(MemoryDirectory.SLOTS)) {
       return directory.resolve(MemoryDirectory.UNFINISHED_SLOTS);
     }
-    if (!MemoryDirectory.JOURNAL.contains(name)) {
+    if (!MemoryDirectory.UNSENT.contains(name)) {
       throw damaged();
     }
     return directory.resolve(name);

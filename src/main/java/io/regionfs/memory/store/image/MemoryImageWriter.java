@@ -75,9 +75,9 @@ final class MemoryImageWriter implements AutoCloseable {
     }
     open = open(directory);
     try {
-      for (String journal : MemoryDirectory.JOURNAL) {
-        if (Files.exists(directory.resolve(journal))) {
-          add(open, MemoryImage.OF_DIRECTORY, journal);
+      for (String name : MemoryDirectory.UNSENT) {
+        if (Files.exists(directory.resolve(name))) {
+          add(open, MemoryImage.OF_DIRECTORY, name);
           added++;
         }
       }

@@ -55,6 +55,7 @@ class MemoryImageTest {
     Files.writeString(regions.resolve("0000000000000006"), "");
     Files.writeString(memory.resolve("slots"), "the slots");
     Files.writeString(memory.resolve("commands.1"), "a command");
+    Files.writeString(memory.resolve("write-buffers"), "a write");
     Files.writeString(memory.resolve("lock"), "");
   }
 
@@ -80,6 +81,7 @@ class MemoryImageTest {
     read(bytes -> {});
     assertThat(back.resolve("slots")).hasContent("the slots");
     assertThat(back.resolve("commands.1")).hasContent("a command");
+    assertThat(back.resolve("write-buffers")).hasContent("a write");
     assertThat(back.resolve(LARGE)).hasBinaryContent(large);
     assertThat(back.resolve("0000000000000006")).isEmptyFile();
     Path sparse = back.resolve(SPARSE);
