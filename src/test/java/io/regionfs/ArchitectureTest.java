@@ -130,6 +130,7 @@ class ArchitectureTest {
           Map.entry(
               "memory",
               Set.of(
+                  "base.restart",
                   "memory.placement",
                   "net.verbs",
                   "metadata",

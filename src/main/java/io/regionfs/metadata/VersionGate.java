@@ -23,7 +23,7 @@ public final class VersionGate {
   public static final String COPY_UP = "CopyUp.bytes";
 
   /** The name of the row for buffered writes, whose lease older nodes would not notice. */
-  public static final String WRITE_BEHIND = "HomeCall.buffer_lease";
+  public static final String WRITE_BEHIND = "write-behind";
 
   /** What this release has added. The next release deletes these rows. */
   static final List<Row> TABLE =

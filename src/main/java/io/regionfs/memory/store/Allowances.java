@@ -375,4 +375,25 @@ public final class Allowances implements AutoCloseable {
       }
     });
   }
+
+  /**
+   * Ends an operation that needs more memory than the region is allowed to use, so that the
+   * allowance can be asked for without the region's lock. The operation is then repeated.
+   */
+  @SuppressWarnings("serial") // never leaves this process
+  static final class Needed extends RuntimeException {
+    private final long bytes;
+
+    /**
+     * @param bytes that the region needs in all
+     */
+    Needed(long bytes) {
+      super("an allowance of " + bytes + " bytes", null, false, false);
+      this.bytes = bytes;
+    }
+
+    long bytes() {
+      return bytes;
+    }
+  }
 }

@@ -93,7 +93,7 @@ public final class LentSlot {
     while (true) {
       try {
         return operation.get();
-      } catch (AllowanceNeeded needed) {
+      } catch (Allowances.Needed needed) {
         host.allowances().ask(this, needed.bytes());
         CallerFence.check();
       }

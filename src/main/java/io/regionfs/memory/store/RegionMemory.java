@@ -322,7 +322,7 @@ final class RegionMemory {
    * Gives zeroed memory to those pages of a range that have none.
    *
    * @throws FsException ENOSPC, and then nothing has changed
-   * @throws AllowanceNeeded if a quota may limit the region; nothing has changed then, too
+   * @throws Allowances.Needed if a quota may limit the region; nothing has changed then, too
    */
   void allocate(long offset, long end) {
     allocate(offset, end, Runnable::run);
@@ -474,7 +474,7 @@ final class RegionMemory {
     }
     long needed = extents.bytes() + claimedBytes() + gaps.bytes();
     if (!host.allowances().allows(inode, needed)) {
-      throw new AllowanceNeeded(needed);
+      throw new Allowances.Needed(needed);
     }
     if (fillBytes > 0) {
       host.budget().requireSpare(gaps.bytes());
