@@ -38,11 +38,6 @@ final class Simulation {
     this.cluster = cluster;
     scheduler = cluster.scheduler;
     features = usesWords ? Features.of(scheduler).withOnlyWords() : Features.of(scheduler);
-    if (Boolean.getBoolean("onlybuf")
-        && (!features.buffers()
-            || features.isOnly(Features.Load.LOCKS)
-            || (features.fileLoads().isEmpty() && !features.isOnly(Features.Load.SHARDS))))
-      throw new java.util.concurrent.CancellationException(); // TEMP
     faults = new Faults(cluster);
     if (scheduler.oneIn(8)) {
       var _ = new OlderProgram(cluster, faults);
@@ -74,7 +69,6 @@ final class Simulation {
         new SimulatedCluster(scheduler, scheduler.oneIn(5) ? 1 : 3, sharedPause, lanesOf(seed))) {
       try {
         new Simulation(cluster, Features.usesWords(seed)).run();
-      } catch (java.util.concurrent.CancellationException e) { // TEMP
       } catch (RuntimeException | AssertionError e) {
         if (scheduler.isStuck()) {
           throw e;
