@@ -3,6 +3,7 @@ package io.regionfs.memory;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.regionfs.base.model.Block;
+import io.regionfs.base.model.FallocateMode;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.Layout;
 import io.regionfs.memory.WrittenRanges.Range;
@@ -33,6 +34,9 @@ class LoggedWritesTest {
         Region remote = regions.open(INODE, RemoteHost.HOME, true);
         RemoteMemory memory = regions.openMemory(INODE, Layout.plain(RemoteHost.HOME))) {
       remote.truncate(2 * FAR);
+      // The home itself would fill a hole that continues no sequence.
+      remote.allocate(FallocateMode.ALLOCATE, FAR, Block.BYTES);
+      var _ = bytes.read(remote, FAR, 1);
       List<Long> version = remote.changesSince(List.of()).version();
 
       bytes.write(remote, 0, new byte[] {1});

@@ -32,8 +32,12 @@ final class ForwardedWriter {
 
   private ForwardedWriter() {}
 
-  /** One attempt, which may be repeated. */
-  static void write(Transfer transfer, long offset, int length, Local local)
+  /**
+   * One attempt, which may be repeated.
+   *
+   * @param floor the times of the write are later than this time word
+   */
+  static void write(Transfer transfer, long offset, int length, Local local, long floor)
       throws TransferException, RpcException, InterruptedException {
     for (int done = 0; done < length; ) {
       int bytes = Math.min(CHUNK_BYTES, length - done);
@@ -43,8 +47,11 @@ final class ForwardedWriter {
               <= (transfer.region().isWrittenByHome()
                   ? RemoteAppender.MAX_INLINE_BYTES
                   : MOST_INLINE_BYTES);
-      HomeReply reply =
-          store(transfer, Store.newBuilder().setOffset(offset + done), bytes, part, isInline);
+      Store.Builder store = Store.newBuilder().setOffset(offset + done);
+      if (floor > transfer.region().ctimeNanos()) {
+        store.setNotBefore(floor);
+      }
+      HomeReply reply = store(transfer, store, bytes, part, isInline);
       transfer.region().setMayHaveHoles(!reply.getAppend().getHadMemory());
       done += bytes;
     }

@@ -214,7 +214,7 @@ final class RemoteWriter {
     if (moves
         || transfer.region().isWrittenByHome()
         || isInterleaved(transfer, word, offset, end)) {
-      ForwardedWriter.write(transfer, offset, length, local);
+      ForwardedWriter.write(transfer, offset, length, local, floor.get());
       return DONE;
     }
     ExposureMap map = writable(transfer, offset, end, wantedEnd(word, offset, length));
@@ -256,7 +256,7 @@ final class RemoteWriter {
         && region.takesMasks()
         && (offset > size
             || ((end > size || region.mayHaveHoles())
-                && !region.exposures().covers(offset, end, true)));
+                && !region.exposures().covers(offset, end, end > size)));
   }
 
   /**

@@ -18,6 +18,7 @@ import io.regionfs.memory.OffsetChecks;
 import io.regionfs.memory.PageDigest;
 import io.regionfs.memory.PageRuns;
 import io.regionfs.memory.Regions;
+import io.regionfs.memory.SlotLayout;
 import io.regionfs.memory.WrittenRanges;
 import io.regionfs.memory.replication.Backup;
 import io.regionfs.memory.replication.PrimaryReplica;
@@ -569,6 +570,9 @@ final class DataCalls {
       OffsetChecks.checkWrite(offset, length);
       if (length > 0) {
         hadMemory = region.hasMemory(offset, length);
+        if (ask.hasNotBefore()) {
+          region.lentSlot().noEarlierThan(SlotLayout.instant(ask.getNotBefore()));
+        }
         region.changes().write(offset, length, source);
       }
     }

@@ -147,6 +147,8 @@ class ReadOnlyHostTest {
             HomeCallSender.to(1).setCheckCopies(0),
             HomeCallSender.to(1).setTakeWriteLease(TakeWriteLease.getDefaultInstance()),
             HomeCallSender.to(1).setRecallWriteLease(1),
+            HomeCallSender.to(1).setReserveAhead(HomeCall.getDefaultInstance().getReserveAhead()),
+            HomeCallSender.to(1).setMirrorBufferLease(1),
             HomeCallSender.to(1).setReturnWriteLease(WriteLeaseEnd.getDefaultInstance()),
             HomeCallSender.to(1).setRenumberCopy(1),
             HomeCallSender.to(1).setReportLost(InodeList.getDefaultInstance()),
