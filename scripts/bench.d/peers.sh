@@ -8,6 +8,8 @@ declare -A one=([tmpfs]=$data/tmpfs) two=([tmpfs]=$data/tmpfs)
 # The network filesystems that run, RegionFS first.
 shared=(regionfs)
 host_count=2
+# The hosts of MooseFS's master and of its chunk servers.
+moosefs_master=1 moosefs_servers=(1)
 service=(--meta-disk 2G) # the peers keep their names on a tmpfs, too
 
 host() { local i=$1; shift; "$here/cluster" exec "$i" -- "$@"; }
@@ -79,24 +81,29 @@ start_glusterfs_uncached() {
 moosefs_has_room() { [ "$(stat -f -c %a "$data/moosefs-1")" -gt 0 ]; }
 
 start_moosefs() {
-  local i server state=$data/moosefs
-  mkdir -p "$state"/{master,chunkserver,chunks}
+  local i master state=$data/moosefs common=('WORKING_USER = root' 'WORKING_GROUP = root')
+  master=$("$here/cluster" address "$moosefs_master")
+  mkdir -p "$state/master"
   printf 'MFSM NEW' >"$state/master/metadata.mfs"
   echo '* / rw,alldirs,admin,maproot=0:0' >"$state/exports"
-  echo "$state/chunks" >"$state/disks"
-  for server in master chunkserver; do
-    printf '%s\n' 'WORKING_USER = root' 'WORKING_GROUP = root' "DATA_PATH = $state/$server" >"$state/$server.cfg"
+  printf '%s\n' "${common[@]}" "DATA_PATH = $state/master" "EXPORTS_FILENAME = $state/exports" >"$state/master.cfg"
+  host "$moosefs_master" mfsmaster -c "$state/master.cfg" start
+  for i in "${!moosefs_servers[@]}"; do
+    mkdir -p "$state/server-$i" "$state/chunks/$i"
+    echo "$state/chunks/$i" >"$state/disks-$i"
+    printf '%s\n' "${common[@]}" "DATA_PATH = $state/server-$i" "MASTER_HOST = $master" "HDD_CONF_FILENAME = $state/disks-$i" \
+      "CSSERV_LISTEN_PORT = $((9422 + i))" 'HDD_TEST_SPEED = 0' >"$state/server-$i.cfg"
+    host "${moosefs_servers[i]}" mfschunkserver -c "$state/server-$i.cfg" start
   done
-  echo "EXPORTS_FILENAME = $state/exports" >>"$state/master.cfg"
-  printf '%s\n' "MASTER_HOST = $address" "HDD_CONF_FILENAME = $state/disks" >>"$state/chunkserver.cfg"
-  host 1 mfsmaster -c "$state/master.cfg" start
-  host 1 mfschunkserver -c "$state/chunkserver.cfg" start
-  for i in $(seq "$host_count"); do host "$i" mfsmount -H "$address" "$data/moosefs-$i"; done
+  for i in $(seq "$host_count"); do host "$i" mfsmount -H "$master" "$data/moosefs-$i"; done
   # One copy of each file and no trash, as the others have.
   host 1 mfssetgoal 1 "$data/moosefs-1"
   host 1 mfssettrashtime 0 "$data/moosefs-1"
   wait_for 60 moosefs_has_room
 }
+
+# MooseFS frees the chunks of removed files only after minutes. Only for a MooseFS without files.
+free_moosefs_chunks() { find "$data/moosefs/chunks" -ignore_readdir_race -name 'chunk_*' -size +0 -exec truncate -c -s 0 {} +; }
 
 # Further mounts of the running servers, which cache no names and attributes.
 start_moosefs_uncached() {

@@ -1,4 +1,4 @@
-# For the parts 'latency' and 'untuned' of scripts/bench: an ordinary user's two hosts, with RegionFS and MooseFS. Sourced, never run.
+# For parts of scripts/bench: an ordinary user's hosts, with RegionFS and MooseFS. Sourced, never run.
 # shellcheck shell=bash
 : "${here:?}" "${disk:?}" "${against?}" "${as_untraced_user:?}" # from the part, scripts/bench and lib.sh
 # shellcheck source=scripts/bench.d/peers.sh
@@ -16,7 +16,7 @@ host() { "$here/cluster" exec "$1" --root -- "${@:2}"; }
 # start_users_hosts MIB: each host lends so much.
 start_users_hosts() {
   local options=(--user --without after-6.8)
-  say "two hosts of an ordinary user with ${filesystems[*]}"
+  say "$host_count hosts of an ordinary user with ${filesystems[*]}"
   chmod 755 "$disk"
   chmod 1777 "$data/tmpfs"
   build_short_reads
@@ -30,6 +30,9 @@ start_users_hosts() {
   start_peers
   [ -z "$peers" ] || chmod 777 "${one[moosefs]}"
 }
+
+# users_mount FILESYSTEM HOST
+users_mount() { REGIONFS_CLUSTER_DIR=${cluster_of[$1]} mount_of "${1/against/regionfs}" "$2"; }
 
 # set_delay MICROSECONDS [--back]
 set_delay() {
