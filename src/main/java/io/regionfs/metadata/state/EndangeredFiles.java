@@ -3,6 +3,7 @@ package io.regionfs.metadata.state;
 import io.regionfs.metadata.CommandDescription;
 import io.regionfs.metadata.CommandDescription.ChangedName;
 import io.regionfs.metadata.CommandDescription.Trait;
+import io.regionfs.metadata.state.records.Entry;
 import io.regionfs.metadata.state.records.Inode;
 import io.regionfs.metadata.state.records.Inodes;
 import io.regionfs.metadata.state.records.Nodes;
@@ -18,6 +19,9 @@ import org.jspecify.annotations.Nullable;
  * that follows in the log may remove it by that name.
  */
 public final class EndangeredFiles {
+  /** Bounds the search for following files, among those of other hosts. */
+  private static final int ENTRIES_PER_FILE = 64;
+
   private EndangeredFiles() {}
 
   /** The files that the command would endanger if it were applied now. */
@@ -35,6 +39,43 @@ public final class EndangeredFiles {
       add(files, namespace.inodes().find(inode));
     }
     return files;
+  }
+
+  /**
+   * The closed files that follow the named file in its directory and have the same home. A program
+   * that removes what one host has made comes to these next.
+   *
+   * @param most how many of the wanted ones are returned
+   */
+  public static List<Long> after(
+      Namespace namespace, ChangedName name, int most, LongPredicate wanted) {
+    Inodes inodes = namespace.inodes();
+    Entry named = inodes.entry(name);
+    Inode first = inodes.behind(name);
+    if (named == null || first == null) {
+      return List.of();
+    }
+    List<Long> files = new ArrayList<>();
+    int[] left = {most * ENTRIES_PER_FILE};
+    inodes
+        .directory(name.directory())
+        .visitAfter(
+            named.cookie(),
+            entry -> {
+              Inode inode = inodes.find(entry.inode);
+              if (isClosedFileAt(inode, first.home()) && wanted.test(entry.inode)) {
+                files.add(entry.inode);
+              }
+              return files.size() < most && --left[0] > 0;
+            });
+    return files;
+  }
+
+  private static boolean isClosedFileAt(@Nullable Inode inode, int home) {
+    return inode != null
+        && inode.type() == FileType.FILE_TYPE_FILE
+        && inode.home() == home
+        && !inode.isAtHome();
   }
 
   /**

@@ -127,14 +127,24 @@ final class RecallTracker {
 
   /** The nodes that have a lease on the inode. */
   List<Integer> leasedTo(long inode) {
-    List<Integer> nodes = new ArrayList<>();
+    return otherHolders(inode, 0).stream().map(LeaseHolder::node).toList();
+  }
+
+  /** Those that have a lease on the inode, except this node. */
+  List<LeaseHolder> otherHolders(long inode, int node) {
+    List<LeaseHolder> holders = new ArrayList<>();
     for (int number : grants.holders(inode)) {
       LeaseHolder holder = byNumber.get(number);
-      if (holder != null) {
-        nodes.add(holder.node());
+      if (holder != null && holder.node() != node) {
+        holders.add(holder);
       }
     }
-    return nodes;
+    return holders;
+  }
+
+  /** Whether it has a lease on this single inode, and not only on its range. */
+  boolean holds(LeaseHolder holder, long inode) {
+    return grants.contains(inode, holder.number());
   }
 
   /** The node has dropped the directory by itself. */
@@ -364,7 +374,10 @@ final class RecallTracker {
     keep(hold);
   }
 
-  /** Recalls leases that their holder does not use, so that changes need not call it one by one. */
+  /**
+   * Recalls leases on inodes that will probably change, so that changes need not call it one by
+   * one.
+   */
   void recallUnused(LeaseHolder holder, List<Long> inodes, long now) {
     for (long inode : inodes) {
       if (grants.remove(inode, holder.number())) {

@@ -1,6 +1,7 @@
 package io.regionfs.metadata.server.leases;
 
 import io.regionfs.metadata.CommandDescription;
+import io.regionfs.metadata.CommandDescription.ChangedName;
 import io.regionfs.metadata.server.term.Proposals;
 import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.metadata.state.EndangeredFiles;
@@ -39,7 +40,7 @@ import org.jspecify.annotations.Nullable;
  *       for names, not for inodes, so it also covers a file that gets such a name meanwhile.
  *   <li>The grants on the files are recalled. An answer lists the files that are open, and these
  *       opens go into the log with the next command. If nobody else has a grant, nothing is sent
- *       and nothing waits.
+ *       and nothing waits. The recall may take further files along: see {@link RemovalSeries}.
  *   <li>A node whose cache lease has expired without an answer is assumed to have the files open.
  *   <li>The command is proposed, behind these opens.
  * </ol>
@@ -63,6 +64,7 @@ public final class UnloggedOpens {
   private final TermEventLoop term;
   private final RecallTracker recalls;
   private final Proposals proposals;
+  private final RemovalSeries series;
   private final Set<Fence> standing = new LinkedHashSet<>();
 
   /** By node: the opens that were applied and that no reply has named yet. */
@@ -82,6 +84,10 @@ public final class UnloggedOpens {
 
     /** Completes when nobody has a usable lease on the files. */
     public CompletableFuture<Void> recall() {
+      ChangedName source = command.source();
+      if (source != null && !files.isEmpty()) {
+        series.onCommand(request.getNode(), source, term.names().numberOf(source));
+      }
       return PendingChange.endOf(recalls.recallAhead(files, request, term.now()));
     }
 
@@ -113,6 +119,7 @@ public final class UnloggedOpens {
     this.term = term;
     this.recalls = recalls;
     this.proposals = proposals;
+    this.series = new RemovalSeries(term, recalls);
   }
 
   /** The answer to a recall has listed these files as open. Called before it counts as answered. */
