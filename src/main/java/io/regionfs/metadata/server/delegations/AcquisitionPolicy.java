@@ -26,6 +26,9 @@ import java.util.function.LongSupplier;
  * while. This time grows with each return. So hosts that share a directory do not spend their time
  * on returns. Only the leader knows these times, and the next leader begins anew.
  *
+ * <p>A directory that has changed hands only once is not shared: one host has prepared it for
+ * another. The second host gets it after a few changes in a row.
+ *
  * <p>A new directory stays with the service too, if others have changed the last ones beside it.
  */
 public final class AcquisitionPolicy {
@@ -39,12 +42,15 @@ public final class AcquisitionPolicy {
   private static final int MOST_PARENTS = 10_000;
   private static final int SHARED_SIBLINGS = 2;
 
+  /** So many requests in a row show that the earlier user has left. Those that ask count too. */
+  private static final int TAKE_OVER_USES = 5;
+
   private final Namespace names;
   private final LongSupplier clock;
   private final long firstPause;
   private final Map<Long, Pause> pauses = new HashMap<>();
-  private final RecentUsers readers = new RecentUsers();
-  private final RecentUsers writers = new RecentUsers();
+  private final RecentUsers readers;
+  private final RecentUsers writers;
 
   /** By their parents. */
   private final Map<Long, Youngest> youngest = new HashMap<>();
@@ -74,6 +80,8 @@ public final class AcquisitionPolicy {
    */
   public AcquisitionPolicy(Namespace names, LongSupplier clock, Duration firstPause) {
     this.firstPause = firstPause.toNanos();
+    this.readers = new RecentUsers(this.firstPause);
+    this.writers = new RecentUsers(this.firstPause);
     this.names = names;
     this.clock = clock;
   }
@@ -165,6 +173,14 @@ public final class AcquisitionPolicy {
     return left(inode, now) > 0 || writers.isUsedByOthers(inode, node, now - firstPause);
   }
 
+  /** The node's requests in a row, if the directory has changed hands only once; otherwise 0. */
+  private int usesSinceTakeOver(AcquireInodes request) {
+    Pause pause = pauses.get(request.getDirectory());
+    return pause != null && pause.nanos > firstPause && !pause.isForgotten(clock.getAsLong())
+        ? 0
+        : writers.usesSinceTakeOver(request.getDirectory(), request.getHolder().getNode());
+  }
+
   /**
    * Returns the inodes that the node gets.
    *
@@ -172,11 +188,12 @@ public final class AcquisitionPolicy {
    */
   public List<Long> choose(AcquireInodes request, LongPredicate cached) {
     int node = request.getHolder().getNode();
+    long takenOver = usesSinceTakeOver(request) >= TAKE_OVER_USES ? request.getDirectory() : 0;
     AcquisitionChoice.Others others =
         new AcquisitionChoice.Others() {
           @Override
           public boolean change(long inode) {
-            return isShared(inode, node);
+            return inode != takenOver && isShared(inode, node);
           }
 
           @Override
@@ -192,11 +209,11 @@ public final class AcquisitionPolicy {
     return new AcquisitionChoice(names, request, others).choose();
   }
 
-  /** The reply to a node that gets none. */
+  /** The reply to a node that gets none. Without a pause, it asks again after further changes. */
   public Reply refusal(AcquireInodes request) {
     long directory = request.getDirectory();
     return refusal(
-        isShared(directory, request.getHolder().getNode())
+        isShared(directory, request.getHolder().getNode()) && usesSinceTakeOver(request) == 0
             ? Math.max(firstPause, left(directory, clock.getAsLong()))
             : 0);
   }
