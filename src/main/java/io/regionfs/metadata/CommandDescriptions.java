@@ -119,6 +119,7 @@ final class CommandDescriptions {
         .withIf(!create.hasExporter() && create.getLayout().getPartsCount() <= 1, DELEGABLE)
         .withIf(!create.getUnnamed(), RACES)
         .withIf(!create.getUnnamed() && create.getOpenForWrite(), LEASES_FILE)
+        .withIf(create.getType() == io.regionfs.proto.FileType.FILE_TYPE_DIRECTORY, LEASES_FILE)
         .once(Change.CREATE)
         .needs(CommandDescriptions::mayCreate);
   }

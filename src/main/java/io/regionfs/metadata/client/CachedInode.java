@@ -43,6 +43,9 @@ final class CachedInode {
   /** So many lookups take about as long as the largest page of a listing. */
   private static final int MISSES_PER_PAGE = 128;
 
+  private static final FileRights OTHERS_WRITE =
+      FileRights.newBuilder().setOthersWrite(true).build();
+
   private volatile @Nullable FileLease fileLease;
 
   /** The name under which it was found last. Its own lease covers that name. */
@@ -205,11 +208,12 @@ final class CachedInode {
             before == null ? value : withAccess(value, before.atime(), before.ctime()), rights);
   }
 
+  /** A listing brings no lease on a file that this node writes. */
   void putListed(Attributes value) {
     if (fileLease == null) {
       unasked = true;
     }
-    put(value, FileRights.getDefaultInstance());
+    put(value, value.atHome() ? OTHERS_WRITE : FileRights.getDefaultInstance());
   }
 
   /** Takes a later access time; false if no attributes are cached. */

@@ -367,7 +367,6 @@ final class CachedQueries {
     for (int i = 0; i < page.entries().size(); i++) {
       DirectoryEntry entry = reply.getPage().getEntries(i);
       if (entry.hasAttributes()
-          && !entry.getAttributes().getAtHome()
           && !PackedPage.isPackable(entry)
           && granted.contains(entry.getInode())) {
         Attributes listed = ProtoConversions.attributes(entry.getAttributes());

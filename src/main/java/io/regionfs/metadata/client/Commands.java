@@ -189,6 +189,7 @@ final class Commands {
     Grant grant = reply.getGrant();
     if (grant.hasFile()) {
       Attributes file = ProtoConversions.attributes(grant.getFile());
+      cache.filters().onSeen(file.inode());
       cache.fillAfterCommand(
           sent,
           grant,

@@ -1,5 +1,6 @@
 package io.regionfs.metadata.server.leases;
 
+import io.regionfs.base.model.Errno;
 import io.regionfs.metadata.CommandDescription;
 import io.regionfs.metadata.CommandDescription.ChangedName;
 import io.regionfs.metadata.CommandDescription.Trait;
@@ -8,6 +9,7 @@ import io.regionfs.metadata.server.term.TermEventLoop;
 import io.regionfs.metadata.state.Namespace;
 import io.regionfs.net.rpc.RpcTransport;
 import io.regionfs.proto.Attributes;
+import io.regionfs.proto.DirectoryEntry;
 import io.regionfs.proto.FileRights;
 import io.regionfs.proto.FileType;
 import io.regionfs.proto.Grant;
@@ -70,6 +72,7 @@ final class Grants {
         && (!rights.getOthersWrite() || wantsWritten(request, holder, file, rights))) {
       wanted.add(file);
     }
+    addWrittenByOthers(wanted, names, reply, holder);
     if (wanted.isEmpty()) {
       return reply;
     }
@@ -78,6 +81,23 @@ final class Grants {
       grant.setRights(rights);
     }
     return reply.toBuilder().setGrant(grant).build();
+  }
+
+  /**
+   * Adds the listed files that others write. A page has no rights, so it leaves out those that the
+   * node has open.
+   */
+  private static void addWrittenByOthers(
+      List<Long> wanted, Namespace names, Reply reply, LeaseHolder holder) {
+    for (DirectoryEntry entry : reply.getPage().getEntriesList()) {
+      FileRights rights =
+          entry.getAttributes().getAtHome()
+              ? names.rightsOf(entry.getInode(), holder.node())
+              : null;
+      if (rights != null && rights.getLogged() == FileRights.Logged.LOGGED_NOTHING) {
+        wanted.add(entry.getInode());
+      }
+    }
   }
 
   /**
@@ -100,10 +120,16 @@ final class Grants {
     return (most - ENVELOPE_BYTES - reply.getSerializedSize()) / BYTES_PER_GRANT;
   }
 
-  /** Adds a lease on the file of a command to its reply, because the kernel asks for it next. */
+  /**
+   * Adds a lease on the file of a command to its reply, because the kernel asks for it next. A
+   * program goes on into a new directory, and also into one that another host has made first.
+   */
   Reply withLeaseOnFile(Namespace names, Request request, CommandDescription command, Reply reply) {
-    boolean wanted =
-        command.is(Trait.LEASES_FILE) && request.getLeaseTerm() != 0 && reply.getErrno() == 0;
+    boolean makesDirectory =
+        command.operation().getCreate().getType() == FileType.FILE_TYPE_DIRECTORY;
+    boolean goesOn =
+        reply.getErrno() == 0 || (makesDirectory && reply.getErrno() == Errno.EEXIST.code());
+    boolean wanted = command.is(Trait.LEASES_FILE) && request.getLeaseTerm() != 0 && goesOn;
     LeaseHolder holder = wanted ? holder(names, request) : null;
     ChangedName name = command.subject() == 0 ? command.target() : null;
     if (holder == null
@@ -112,16 +138,33 @@ final class Grants {
     }
     Attributes file = names.attributesOf(name == null ? command.subject() : names.numberOf(name));
     FileRights rights =
-        file.getType() == FileType.FILE_TYPE_FILE && recalls.holdOn(file.getInode()) == null
-            ? names.rightsOf(file.getInode(), holder.node())
-            : null;
-    if (rights == null || !isStillUsed(request, reply, file)) {
+        makesDirectory && name != null
+            ? rightsOfDirectory(name, file)
+            : rightsOfFile(names, request, reply, file);
+    if (rights == null) {
       return reply;
     }
     Grant.Builder grant = grant(names, holder, List.of(file.getInode()), 1, false);
     return grant.getInodesCount() == 0
         ? reply
         : reply.toBuilder().setGrant(grant.setRights(rights).setFile(file)).build();
+  }
+
+  /** Null if it gets no lease. As a lookup does, the lease must not show a pending name. */
+  private @Nullable FileRights rightsOfDirectory(ChangedName name, Attributes found) {
+    return found.getType() == FileType.FILE_TYPE_DIRECTORY
+            && recalls.holdOn(name.directory()) == null
+        ? FileRights.getDefaultInstance()
+        : null;
+  }
+
+  private @Nullable FileRights rightsOfFile(
+      Namespace names, Request request, Reply reply, Attributes file) {
+    return file.getType() == FileType.FILE_TYPE_FILE
+            && recalls.holdOn(file.getInode()) == null
+            && isStillUsed(request, reply, file)
+        ? names.rightsOf(file.getInode(), request.getNode())
+        : null;
   }
 
   /** False if name or file have changed since, or if the command has closed the file. */
