@@ -150,6 +150,7 @@ class SharedCostsTest {
 
     for (int i = 0; i < 20; i++) {
       make(two, directory, nameOf(two, i));
+      cluster.pass(Duration.ofMillis(1));
     }
 
     assertThat(cluster.consensus.holderOf(directory)).isEqualTo(two.id());

@@ -45,6 +45,9 @@ public final class AcquisitionPolicy {
   /** So many requests in a row show that the earlier user has left. Those that ask count too. */
   private static final int TAKE_OVER_USES = 5;
 
+  /** A node with fewer of them asks again so soon. */
+  private static final Duration TAKE_OVER_PAUSE = Duration.ofMillis(1);
+
   private final Namespace names;
   private final LongSupplier clock;
   private final long firstPause;
@@ -209,13 +212,17 @@ public final class AcquisitionPolicy {
     return new AcquisitionChoice(names, request, others).choose();
   }
 
-  /** The reply to a node that gets none. Without a pause, it asks again after further changes. */
+  /** The reply to a node that gets none. */
   public Reply refusal(AcquireInodes request) {
     long directory = request.getDirectory();
+    if (!isShared(directory, request.getHolder().getNode())) {
+      return refusal(0);
+    }
+    int uses = usesSinceTakeOver(request);
     return refusal(
-        isShared(directory, request.getHolder().getNode()) && usesSinceTakeOver(request) == 0
-            ? Math.max(firstPause, left(directory, clock.getAsLong()))
-            : 0);
+        uses > 0 && uses < TAKE_OVER_USES
+            ? TAKE_OVER_PAUSE.toNanos()
+            : Math.max(firstPause, left(directory, clock.getAsLong())));
   }
 
   /** The reply while an eviction needs the inodes. */
