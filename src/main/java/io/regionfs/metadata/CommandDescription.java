@@ -30,7 +30,7 @@ public final class CommandDescription {
     RACES,
     /** It may remove, rename or delegate files, so their opens must enter the log before it. */
     ENDANGERS,
-    /** The reply brings a lease on its subject or else its target: the kernel asks for it next. */
+    /** The reply may bring a lease on the inode that the kernel asks for next. */
     LEASES_FILE,
     /** Its reply shows nothing of any inode, and so waits for no recall. */
     SHOWS_NOTHING,

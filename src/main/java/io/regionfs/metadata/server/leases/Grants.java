@@ -120,50 +120,48 @@ final class Grants {
     return (most - ENVELOPE_BYTES - reply.getSerializedSize()) / BYTES_PER_GRANT;
   }
 
-  /**
-   * Adds a lease on the file of a command to its reply, because the kernel asks for it next. A
-   * program goes on into a new directory, and also into one that another host has made first.
-   */
+  /** Adds to the reply to a command a lease on the inode that the kernel asks for next. */
   Reply withLeaseOnFile(Namespace names, Request request, CommandDescription command, Reply reply) {
-    boolean makesDirectory =
-        command.operation().getCreate().getType() == FileType.FILE_TYPE_DIRECTORY;
-    boolean goesOn =
-        reply.getErrno() == 0 || (makesDirectory && reply.getErrno() == Errno.EEXIST.code());
-    boolean wanted = command.is(Trait.LEASES_FILE) && request.getLeaseTerm() != 0 && goesOn;
+    boolean wanted = command.is(Trait.LEASES_FILE) && request.getLeaseTerm() != 0;
     LeaseHolder holder = wanted ? holder(names, request) : null;
-    ChangedName name = command.subject() == 0 ? command.target() : null;
-    if (holder == null
-        || (name != null && names.inodes().delegations().isDelegated(name.directory()))) {
+    Attributes next = holder == null ? null : usedNext(names, request, command, reply);
+    if (holder == null || next == null) {
       return reply;
     }
-    Attributes file = names.attributesOf(name == null ? command.subject() : names.numberOf(name));
     FileRights rights =
-        makesDirectory && name != null
-            ? rightsOfDirectory(name, file)
-            : rightsOfFile(names, request, reply, file);
+        next.getType() == FileType.FILE_TYPE_FILE
+            ? names.rightsOf(next.getInode(), holder.node())
+            : FileRights.getDefaultInstance();
     if (rights == null) {
       return reply;
     }
-    Grant.Builder grant = grant(names, holder, List.of(file.getInode()), 1, false);
+    Grant.Builder grant = grant(names, holder, List.of(next.getInode()), 1, false);
     return grant.getInodesCount() == 0
         ? reply
-        : reply.toBuilder().setGrant(grant.setRights(rights).setFile(file)).build();
+        : reply.toBuilder().setGrant(grant.setRights(rights).setFile(next)).build();
   }
 
-  /** Null if it gets no lease. As a lookup does, the lease must not show a pending name. */
-  private @Nullable FileRights rightsOfDirectory(ChangedName name, Attributes found) {
-    return found.getType() == FileType.FILE_TYPE_DIRECTORY
-            && recalls.holdOn(name.directory()) == null
-        ? FileRights.getDefaultInstance()
-        : null;
-  }
-
-  private @Nullable FileRights rightsOfFile(
-      Namespace names, Request request, Reply reply, Attributes file) {
-    return file.getType() == FileType.FILE_TYPE_FILE
-            && recalls.holdOn(file.getInode()) == null
-            && isStillUsed(request, reply, file)
-        ? names.rightsOf(file.getInode(), request.getNode())
+  /**
+   * The command's file, or the directory that it has made or that another host has made first. Null
+   * if there is none.
+   */
+  private @Nullable Attributes usedNext(
+      Namespace names, Request request, CommandDescription command, Reply reply) {
+    boolean done = reply.getErrno() == 0;
+    ChangedName name = command.subject() == 0 ? command.target() : null;
+    if (name != null && names.inodes().delegations().isDelegated(name.directory())) {
+      return null;
+    }
+    Attributes found = names.attributesOf(name == null ? command.subject() : names.numberOf(name));
+    if (name != null && command.operation().getCreate().getType() == FileType.FILE_TYPE_DIRECTORY) {
+      boolean exists =
+          (done || reply.getErrno() == Errno.EEXIST.code())
+              && found.getType() == FileType.FILE_TYPE_DIRECTORY;
+      // The lease covers the name, which a pending change of the parent may have made.
+      return exists && recalls.holdOn(name.directory()) == null ? found : null;
+    }
+    return done && found.getType() == FileType.FILE_TYPE_FILE && isStillUsed(request, reply, found)
+        ? found
         : null;
   }
 
