@@ -30,7 +30,7 @@ import java.util.function.Supplier;
 /**
  * A directory in which programs make, rename and remove two names, and set a value: an extended
  * attribute, or the group. Each file and each value is a number that is used once. The state has 20
- * bits for each of the three; 0: none.
+ * bits for each of the three; 0: none. Every fourth file is an empty directory.
  */
 final class Directory {
   private static final List<Name> NAMES = List.of(Name.of("a"), Name.of("b"));
@@ -96,6 +96,14 @@ final class Directory {
     return state -> obstacle.test(state) ? History.IMPOSSIBLE : change.applyAsLong(state);
   }
 
+  private static boolean isDirectory(long number) {
+    return number != 0 && number % 4 == 0;
+  }
+
+  private static boolean isFile(long number) {
+    return number != 0 && !isDirectory(number);
+  }
+
   void change(NodeHost.Node node) {
     FileSystem system = node.calls();
     int place = scheduler.random.nextInt(2);
@@ -103,27 +111,19 @@ final class Directory {
     int number = ++lastNumber;
     LongPredicate absent = state -> get(state, place) == 0;
     switch (scheduler.random.nextInt(6)) {
-      case 0, 1 ->
-          change(
-              node,
-              "create " + name + " as " + number,
-              unless(absent.negate(), state -> set(state, place, number)),
-              Map.of(Errno.EEXIST, seen(absent.negate())),
-              () -> make(system, name, new Caller(number, 0, 0)));
-      case 2 ->
-          change(
-              node,
-              "unlink " + name,
-              unless(absent, state -> set(state, place, 0)),
-              Map.of(Errno.ENOENT, seen(absent)),
-              () -> system.unlink(inode, name));
-      case 3 ->
-          change(
-              node,
-              "rename " + name,
-              unless(absent, state -> set(set(state, 1 - place, get(state, place)), place, 0)),
-              Map.of(Errno.ENOENT, seen(absent)),
-              () -> system.rename(inode, name, inode, NAMES.get(1 - place), 0));
+      case 0, 1 -> {
+        change(
+            node,
+            "create " + name + " as " + number,
+            unless(absent.negate(), state -> set(state, place, number)),
+            Map.of(Errno.EEXIST, seen(absent.negate())),
+            () -> make(system, name, new Caller(number, 0, 0)));
+        if (isDirectory(number)) { // the reply may have brought a lease
+          var _ = lookUp(node, place);
+        }
+      }
+      case 2 -> remove(node, place, scheduler.oneIn(3));
+      case 3 -> rename(node, place);
       case 4 -> setValue(node, history, path, inode);
       default ->
           lookUp(node, place)
@@ -131,8 +131,44 @@ final class Directory {
     }
   }
 
+  private void remove(NodeHost.Node node, int place, boolean asDirectory) {
+    Name name = NAMES.get(place);
+    LongPredicate absent = state -> get(state, place) == 0;
+    LongPredicate otherType =
+        state -> asDirectory ? isFile(get(state, place)) : isDirectory(get(state, place));
+    change(
+        node,
+        (asDirectory ? "rmdir " : "unlink ") + name,
+        unless(absent.or(otherType), state -> set(state, place, 0)),
+        Map.of(
+            Errno.ENOENT, seen(absent), asDirectory ? Errno.ENOTDIR : Errno.EISDIR, seen(otherType)),
+        asDirectory
+            ? () -> node.calls().rmdir(inode, name)
+            : () -> node.calls().unlink(inode, name));
+  }
+
+  private void rename(NodeHost.Node node, int from) {
+    int to = 1 - from;
+    LongPredicate absent = state -> get(state, from) == 0;
+    LongPredicate ontoDirectory = state -> isFile(get(state, from)) && isDirectory(get(state, to));
+    LongPredicate ontoFile = state -> isDirectory(get(state, from)) && isFile(get(state, to));
+    change(
+        node,
+        "rename " + NAMES.get(from),
+        unless(
+            absent.or(ontoDirectory).or(ontoFile),
+            state -> set(set(state, to, get(state, from)), from, 0)),
+        Map.of(
+            Errno.ENOENT, seen(absent),
+            Errno.EISDIR, seen(ontoDirectory),
+            Errno.ENOTDIR, seen(ontoFile)),
+        () -> node.calls().rename(inode, NAMES.get(from), inode, NAMES.get(to), 0));
+  }
+
   private void make(FileSystem system, Name name, Caller caller) {
-    if (scheduler.oneIn(2)) {
+    if (isDirectory(caller.uid())) {
+      var _ = system.makeDirectory(inode, name, 0755, caller);
+    } else if (scheduler.oneIn(2)) {
       system.create(inode, name, 0644, Program.O_RDWR, caller).file().close();
     } else {
       system.makeFile(inode, name, 0644, caller);
@@ -214,6 +250,7 @@ final class Directory {
         .ifPresent(file -> getValue(node, historyOf(file), nameOf(file), file.inode()));
   }
 
+  /** Empty if the name is absent or a directory's. */
   private Optional<Attributes> lookUp(NodeHost.Node node, int place) {
     List<Attributes> found = new ArrayList<>();
     call(
@@ -235,7 +272,7 @@ final class Directory {
               found.add(file);
               return new Result("" + file.uid(), seen(state -> get(state, place) == file.uid()));
             }));
-    return found.stream().findAny();
+    return found.stream().filter(file -> isFile(file.uid())).findAny();
   }
 
   private void list(NodeHost.Node node) {
