@@ -27,7 +27,9 @@ import org.jspecify.annotations.Nullable;
  * therefore rely on the kernel having been told.
  */
 public final class KernelCacheShard {
-  private static final long BUSY = Duration.ofSeconds(1).toNanos();
+  private static final long FIRST_BUSY = Duration.ofMillis(20).toNanos();
+  private static final long LONGEST_BUSY = Duration.ofSeconds(1).toNanos();
+  private static final int BUSY_GROWTH = 4;
   private static final long PAUSE = Duration.ofMillis(100).toNanos();
   private static final int MOST_RECORDS = 1 << 14;
   private static final int STRIPES = 256;
@@ -42,6 +44,9 @@ public final class KernelCacheShard {
      * Names of this directory have changed recently: the kernel may cache none before this time.
      */
     long busyUntil;
+
+    /** The length of that pause; 0 before the first. */
+    long busyNanos;
 
     /** Whether the kernel may have ACLs. They have no time limit. */
     boolean acls;
@@ -270,14 +275,20 @@ public final class KernelCacheShard {
     Cached cached = records.get(directory);
     if (cached != null) {
       cached.busyUntil = now;
+      cached.busyNanos = 0;
     }
   }
 
   @GuardedBy("this")
   private void markBusy(Cached cached, long now) {
-    if (cached.namesUntil - now > 0 || cached.busyUntil - now > 0) {
+    boolean again = cached.busyNanos > 0 && now - cached.busyUntil < LONGEST_BUSY;
+    if (cached.namesUntil - now > 0 || again) {
+      if (cached.busyUntil - now <= 0) {
+        cached.busyNanos =
+            again ? Math.min(LONGEST_BUSY, BUSY_GROWTH * cached.busyNanos) : FIRST_BUSY;
+      }
       cached.namesUntil = now;
-      cached.busyUntil = now + BUSY;
+      cached.busyUntil = now + cached.busyNanos;
     }
   }
 

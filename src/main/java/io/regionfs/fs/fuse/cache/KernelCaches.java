@@ -75,8 +75,9 @@ import org.jspecify.annotations.Nullable;
  * than the attributes that it checks with it. Forgetting an inode also drops ACLs that the kernel
  * requested while the node had a lease. This is for programs that only read the ACL.
  *
- * <p>The kernel may not cache names of a directory for a second after they became suspect. Each
- * further change within that second starts it again. A delegation to this node ends it.
+ * <p>The kernel may not cache names of a directory for a pause after they became suspect. A change
+ * within the pause starts it again. One soon after it makes the next pause longer, up to a second.
+ * A delegation to this node ends it.
  */
 public final class KernelCaches implements FileSystem.ForgetListener, AutoCloseable {
 

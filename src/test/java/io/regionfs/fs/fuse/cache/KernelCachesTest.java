@@ -192,6 +192,20 @@ public class KernelCachesTest {
   }
 
   @Test
+  void namesAreSoonCachedAgainUnlessTheChangesGoOn() {
+    begin();
+    assertThat(names()).isPositive();
+    for (long millis : new long[] {20, 80, 320, 1000, 1000}) {
+      host.listener().forget(INODE);
+      caches.checkNames(INODE, 0);
+      now.addAndGet(TimeUnit.MILLISECONDS.toNanos(millis) - 1);
+      assertThat(names()).as("before %d ms", millis).isZero();
+      now.incrementAndGet();
+      assertThat(names()).as("after %d ms", millis).isPositive();
+    }
+  }
+
+  @Test
   void aKernelThatCannotForgetNamesKeepsNoneOfFiles() {
     caches.use(HostFeatures.ALL.without("expire-only"));
     begin();
