@@ -26,6 +26,7 @@ final class AffectedInodes {
   /**
    * The inodes for which the caller may cache the answer. Attributes may be cached unless the
    * file's home has newer ones; extended attributes may always be cached. The inode must exist.
+   * {@link Grants} adds files that are being written.
    */
   static List<Long> keepable(Namespace namespace, Query query, Reply reply) {
     int errno = reply.getErrno();
