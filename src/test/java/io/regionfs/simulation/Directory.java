@@ -141,7 +141,10 @@ final class Directory {
         (asDirectory ? "rmdir " : "unlink ") + name,
         unless(absent.or(otherType), state -> set(state, place, 0)),
         Map.of(
-            Errno.ENOENT, seen(absent), asDirectory ? Errno.ENOTDIR : Errno.EISDIR, seen(otherType)),
+            Errno.ENOENT,
+            seen(absent),
+            asDirectory ? Errno.ENOTDIR : Errno.EISDIR,
+            seen(otherType)),
         asDirectory
             ? () -> node.calls().rmdir(inode, name)
             : () -> node.calls().unlink(inode, name));

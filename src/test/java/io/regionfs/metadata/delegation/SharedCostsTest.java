@@ -140,6 +140,24 @@ class SharedCostsTest {
   }
 
   @Test
+  void aHostsOwnChangeOfADirectoryAnswersItsRecall() {
+    InodeId directory = filledByBoth();
+    var _ = two.files().attributes(directory);
+    Runnable heal = cluster.network.drop(call -> call.request().hasRecall());
+
+    var first = cluster.inBackground(() -> mkdir(one, directory, "first"));
+    cluster.pass(Duration.ofMillis(100));
+    assertThat(first).isNotDone();
+    var second = cluster.inBackground(() -> mkdir(two, directory, "second"));
+    cluster.pass(Duration.ofMillis(100));
+
+    assertThat(first).isCompleted();
+    assertThat(second).isCompleted();
+    heal.run();
+    assertThat(DelegationScript.names(two, directory)).contains("first", "second");
+  }
+
+  @Test
   void aHostGetsADirectoryThatAnotherHasPreparedForIt() {
     InodeId directory = mkdir(one, mkdir(one, InodeId.ROOT, "job"), "rank");
     for (int i = 0; i < 20; i++) {

@@ -66,7 +66,8 @@ import org.jspecify.annotations.Nullable;
  *   <li><b>The node that sends a command</b> gets no recall of the inodes that it dropped before it
  *       sent the command. Until it has the command's reply, it keeps no answers to queries about
  *       these inodes. So its leases on these directories end as soon as the command arrives, unless
- *       a query that it sent after the reply has come first.
+ *       a query that it sent after the reply has come first. A change that has recalled such a
+ *       lease stops waiting for the answer then.
  *   <li><b>Files that are open under a lease.</b> A node may open a file on which it has a lease
  *       without a call. So a grant leaves the table only by a recall, or by a command of the node
  *       that says that it has dropped the inode; a node does not say so of such a file. See {@link

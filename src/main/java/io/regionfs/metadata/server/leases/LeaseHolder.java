@@ -206,6 +206,21 @@ final class LeaseHolder {
     return waiting;
   }
 
+  /** Returns the changes that have waited for the node to drop this inode. The recall goes on. */
+  List<PendingChange> stopWaitingFor(long inode) {
+    List<PendingChange> waiting = new ArrayList<>();
+    if (!owed.containsKey(inode)) {
+      return waiting;
+    }
+    for (Debt debt : deferred) {
+      if (debt.inode == inode && debt.hold != null) {
+        waiting.add(debt.hold);
+        debt.hold = null;
+      }
+    }
+    return waiting;
+  }
+
   /** Whether a change waits for this node. */
   boolean isAwaited() {
     return earlierTerms != null

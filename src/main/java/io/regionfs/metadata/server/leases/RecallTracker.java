@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  *
  * A change:
  *   applied → pending   a node owes one of its inodes, or it builds on a pending change
- *   pending → (visible) each of these nodes has answered or its cache lease has ended, and each
- *                       of these changes is visible
+ *   pending → (visible) each of these nodes has answered, has dropped the inode by itself or has
+ *                       lost its cache lease, and each of these changes is visible
  * </pre>
  */
 final class RecallTracker {
@@ -147,11 +147,12 @@ final class RecallTracker {
     return grants.contains(inode, holder.number());
   }
 
-  /** The node has dropped the directory by itself. */
+  /** The node has dropped the directory by itself, perhaps while a recall was on its way. */
   void onDropped(int node, long directory) {
     LeaseHolder holder = byNode.get(node);
     if (holder != null) {
       grants.remove(directory, holder.number());
+      complete(release(holder.stopWaitingFor(directory)));
     }
   }
 
