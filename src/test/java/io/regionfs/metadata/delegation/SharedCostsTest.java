@@ -125,6 +125,19 @@ class SharedCostsTest {
   }
 
   @Test
+  void aHostThatRemovesAloneGetsTheFilesThatAnotherHasCached() {
+    InodeId directory = filledByBoth();
+    cluster.pass(Duration.ofSeconds(3));
+
+    for (int i = 0; i < FILES; i++) {
+      remove(two, directory, nameOf(one, i));
+    }
+
+    assertThat(count(call -> call.getOperation().hasRemove())).isBetween(1L, 8L);
+    assertThat(count(call -> call.getOperation().hasAcquireInodes())).isBetween(1L, 8L);
+  }
+
+  @Test
   void aFileThatWasRecalledAheadStaysWhileItIsOpen() {
     InodeId directory = filledByBoth();
     Files files = new Files(two.files());

@@ -85,7 +85,8 @@ public final class UnloggedOpens {
     /** Completes when nobody has a usable lease on the files. */
     public CompletableFuture<Void> recall() {
       ChangedName source = command.source();
-      if (source != null && !files.isEmpty()) {
+      // A node that holds the directory acquires the following files, and that recalls them.
+      if (source != null && !files.isEmpty() && !command.operation().hasForwarded()) {
         series.onCommand(request.getNode(), source, term.names().numberOf(source));
       }
       return PendingChange.endOf(recalls.recallAhead(files, request, term.now()));
