@@ -52,10 +52,10 @@ public final class EndangeredFiles {
     Inodes inodes = namespace.inodes();
     Entry named = inodes.entry(name);
     Inode first = inodes.behind(name);
-    if (named == null || first == null) {
-      return List.of();
-    }
     List<Long> files = new ArrayList<>();
+    if (named == null || first == null) {
+      return files;
+    }
     int[] left = {most * ENTRIES_PER_FILE};
     inodes
         .directory(name.directory())
