@@ -163,6 +163,11 @@ public interface Regions extends AutoCloseable {
     return stat(inode, onlyPrimary(layout));
   }
 
+  /** The holder of the region's {@link BufferLease}, which stays; else {@link NodeId#NONE}. */
+  default NodeId bufferingHost(InodeId inode, NodeId home) {
+    return NodeId.NONE;
+  }
+
   /** Whether the home knows that the file has no bytes. It may not have made its region yet. */
   default boolean isEmpty(InodeId inode, NodeId home) {
     return stat(inode, home).size() == 0;

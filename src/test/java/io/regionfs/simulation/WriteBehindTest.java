@@ -21,6 +21,7 @@ import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A file's only writer answers writes before the file's hosts have them. */
@@ -292,6 +293,24 @@ class WriteBehindTest extends WorstMoments {
     assertThat(errnoOf(() -> write(1))).isEqualTo(Errno.EIO);
     assertThat(errnoOf(() -> opened.flush(1))).isEqualTo(Errno.EIO);
     assertThat(reader.files().attributes(file).size()).isEqualTo(size);
+    assertThat(isMarked()).isFalse();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"0, false", "0, true", "300, false", "300, true"})
+  void theFirstSyncAfterTheReleaseAcceptsTheLoss(int millis, boolean atHome) {
+    begin();
+    buffer();
+    var _ = cluster.network.isolate(writer.name);
+    cluster.awaitLeaseEnd(writer);
+    reader = atHome ? home : reader;
+    assertThat(errnoOf(() -> readAt(reader))).isEqualTo(Errno.EIO);
+    cluster.pass(Duration.ofMillis(millis));
+    reader.metadata().release(writer.id());
+
+    accept();
+    readAt(reader);
+    cluster.pass(Duration.ofSeconds(5));
     assertThat(isMarked()).isFalse();
   }
 

@@ -173,6 +173,9 @@ public record Troubles(Deployment deployment) {
         name,
         "is down, and was not unmounted",
         deployment.startHost(name),
+        new Remedy(
+            "files that it was writing may give EIO for some minutes; to give up its buffered writes now",
+            deployment.command("meta", "release", name)),
         new Remedy("if it will not come back", deployment.command("host", "forget", name)));
   }
 

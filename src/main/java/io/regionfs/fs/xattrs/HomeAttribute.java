@@ -15,6 +15,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The attribute {@code regionfs.home}. Of a file, it is the host that has the bytes, and setting it
@@ -51,7 +52,8 @@ public final class HomeAttribute {
 
   /**
    * For a message about EIO, which is all that the kernel passes on: the absent host to which the
-   * inode is delegated, or the primaries of a file. If some of these are down, only those.
+   * inode is delegated, or the primaries of a file and the host with its buffered writes. If some
+   * of these are down, only those.
    */
   byte[] neededHosts(InodeId inode) {
     Attributes file;
@@ -63,7 +65,11 @@ public final class HomeAttribute {
     if (file.type() != FileType.FILE || file.hasOrigin()) {
       throw new FsException(Errno.ENODATA, "the inode needs no host");
     }
-    List<ClusterNode> hosts = file.layout().primaries().stream().map(metadata::node).toList();
+    List<ClusterNode> hosts =
+        Stream.concat(file.layout().primaries().stream(), Stream.of(bufferingHost(file)))
+            .filter(host -> !host.equals(NodeId.NONE))
+            .map(metadata::node)
+            .toList();
     boolean allUp = hosts.stream().allMatch(ClusterNode::alive);
     return hosts.stream()
         .filter(host -> allUp || !host.alive())
@@ -71,6 +77,16 @@ public final class HomeAttribute {
         .distinct()
         .collect(Collectors.joining(" and "))
         .getBytes(StandardCharsets.UTF_8);
+  }
+
+  private NodeId bufferingHost(Attributes file) {
+    try {
+      return metadata.node(file.home()).alive()
+          ? regions.bufferingHost(file.inode(), file.home())
+          : NodeId.NONE;
+    } catch (FsException e) {
+      return NodeId.NONE; // the home is named instead
+    }
   }
 
   /** The possible homes, a line for each: "here" or "there", its free bytes, and its name. */

@@ -292,6 +292,11 @@ public final class ClusterRegions implements Regions {
   }
 
   @Override
+  public NodeId bufferingHost(InodeId inode, NodeId home) {
+    return at(home).bufferingHost(inode, home);
+  }
+
+  @Override
   public RegionStat stat(InodeId inode, Layout known) {
     return follow(
         inode,

@@ -225,6 +225,12 @@ public final class RemoteRegions implements Regions {
     var _ = ask(host, call.build());
   }
 
+  @Override
+  public NodeId bufferingHost(InodeId inode, NodeId home) {
+    HomeCall call = about(inode).setStat(Ping.getDefaultInstance()).setOnlyMemory(true).build();
+    return new NodeId(ask(home, call).getBufferingNode());
+  }
+
   /** Recalls a write lease that another host has from this home. */
   public WriteLeaseEnd recallWriteLease(InodeId inode, NodeId holder, long lease) {
     HomeCall call = about(inode).setRecallWriteLease(lease).build();

@@ -119,6 +119,7 @@ final class HomeReplies {
     if (writtenRanges.ranges() != null) {
       stat.setChanged(WrittenRanges.message(writtenRanges.ranges()));
     }
+    stat.setBufferingNode(BufferLease.holderOf(region.slot().bufferLease()).value());
     return reply(stat.setDirect(direct).setStatSizeWord(region.slot().sizeWord().get()));
   }
 

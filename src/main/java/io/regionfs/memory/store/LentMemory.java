@@ -12,6 +12,7 @@ import io.regionfs.base.restart.AppendRecords;
 import io.regionfs.base.restart.MountRecords;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.memory.AppendOutcomeQuery;
+import io.regionfs.memory.BufferLease;
 import io.regionfs.memory.ByteCounts;
 import io.regionfs.memory.CardTableLayout;
 import io.regionfs.memory.Region;
@@ -503,6 +504,11 @@ public final class LentMemory implements Regions {
   @MustBeClosed
   public Region openUnderLease(InodeId inode, NodeId home, long layoutVersion, long lease) {
     return LocalRegion.patient(find(inode), traffic, appends, layoutVersion).underLease(lease);
+  }
+
+  @Override
+  public NodeId bufferingHost(InodeId inode, NodeId home) {
+    return BufferLease.holderOf(find(inode).slot().bufferLease());
   }
 
   @Override

@@ -64,6 +64,8 @@ class LostWriterIT extends SharedCluster {
     long size = writeAndKill("released");
     Path file = cluster.mnt(1).resolve("released");
     assertThat(read(file).err()).contains("Input/output error");
+    assertThat(cluster.shell.run("getfattr", "-n", "regionfs.depends_on", file).out())
+        .contains("host-2, which is down");
     cluster.regionfs("meta", "release", "host-2", cluster.mnt(1)).succeeded();
     Polling.await(
         "the file is marked",
