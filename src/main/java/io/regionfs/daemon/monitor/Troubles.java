@@ -101,7 +101,7 @@ public record Troubles(Deployment deployment) {
             + CountFormat.files(files.getCount())
             + (paths.isEmpty() ? "" : some + String.join(", ", paths)),
         Remedy.of(
-            "make room, and write each file anew or remove it; 'sync FILE' accepts one as it is"));
+            "write each file anew or remove it, and first make room if memory or a quota is full; 'sync FILE' accepts one as it is"));
   }
 
   /** All hosts wait for a hung origin, so it is named once. */

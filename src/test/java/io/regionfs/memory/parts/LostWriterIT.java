@@ -35,7 +35,7 @@ class LostWriterIT extends SharedCluster {
   }
 
   private long writeAndKill(String name) throws Exception {
-    Files.createFile(cluster.mnt(1).resolve(name));
+    Files.write(cluster.mnt(1).resolve(name), new byte[0]);
     Process writer =
         cluster.shell.start("python3", "-c", WRITER, cluster.mnt(2).resolve(name), cluster.pid(2));
     try (BufferedReader out = writer.inputReader()) {
@@ -61,12 +61,15 @@ class LostWriterIT extends SharedCluster {
 
   @Test
   void aReleasedWriterLeavesAMarkUntilTheLossIsAccepted() throws Exception {
-    long size = writeAndKill("released");
     Path file = cluster.mnt(1).resolve("released");
+    cluster.exec(1, "touch", file).succeeded(); // so root's sync is not that of the owner
+    long size = writeAndKill("released");
     assertThat(read(file).err()).contains("Input/output error");
     assertThat(cluster.shell.run("getfattr", "-n", "regionfs.depends_on", file).out())
         .contains("host-2, which is down");
-    cluster.regionfs("meta", "release", "host-2", cluster.mnt(1)).succeeded();
+    cluster
+        .exec(1, Shell.REGIONFS, "meta", "release", "host-2", "--meta", ClusterFixture.METADATA)
+        .succeeded();
     Polling.await(
         "the file is marked",
         () -> String.valueOf(cluster.status(1).get("trouble")).contains("released"));

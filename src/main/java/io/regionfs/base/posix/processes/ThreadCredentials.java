@@ -4,6 +4,7 @@ import io.regionfs.base.model.Credentials;
 import io.regionfs.base.model.UserNamespace;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -94,13 +95,20 @@ public final class ThreadCredentials {
   private static UserNamespace namespace(Path proc, Path directory) throws IOException {
     Path own = proc.resolve("self/ns/user");
     // A kernel without user namespaces has no such link.
-    if (!Files.isSymbolicLink(own)
-        || Files.readSymbolicLink(own)
-            .equals(Files.readSymbolicLink(directory.resolve("ns/user")))) {
+    if (!Files.isSymbolicLink(own) || isKnownToBeSame(own, directory.resolve("ns/user"))) {
       return UserNamespace.FIRST;
     }
     return new UserNamespace(
         ranges(directory.resolve("uid_map")), ranges(directory.resolve("gid_map")));
+  }
+
+  /** An ordinary user may read the maps of root's threads, but not their links. */
+  private static boolean isKnownToBeSame(Path own, Path other) throws IOException {
+    try {
+      return Files.readSymbolicLink(own).equals(Files.readSymbolicLink(other));
+    } catch (AccessDeniedException e) {
+      return false;
+    }
   }
 
   /** Each line has the first id in the namespace, the same id outside, and the number of ids. */
