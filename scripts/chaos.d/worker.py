@@ -41,7 +41,7 @@ MOST_SMALL_FILES = 20
 ARRAY_PAGES = (2, 4, 8, 40)
 TICK_SECONDS = 3
 # From this size on, 'streamed' closes its file and begins another.
-STREAM_BYTES = 1 << 20
+STREAM_BYTES = 256 << 10
 # Between the words that 'unheld' stores: those of all hosts are in one page.
 WORD_SPACING = 64
 # How long registers are used, and how long one host has a directory of them for itself.
@@ -627,7 +627,7 @@ def streamed() -> Iterator[None]:
         if fd is None:
             number, size = number + 1, 0
         name, ends = f"{host}/{number}", size > STREAM_BYTES
-        pieces = [random.choice((1, 100, PAGE, 20_000)) for _ in range(0 if ends else random.randrange(10, 60))]
+        pieces = [random.choice((1, 100, PAGE, 20_000)) for _ in range(0 if ends else random.randrange(10, 30))]
         action = random.choice(("sync", "close")) if ends else "burst"
         begin(action, name, size + sum(pieces))
         try:
