@@ -41,6 +41,14 @@ enum regionfs_operation {
 #define REGIONFS_RELAXED 1u
 /* For REGIONFS_ADD_AND_WAIT: wait for the sum rounded up to a multiple of `operand`, which must not be 0. */
 #define REGIONFS_ROUND_UP 2u
+/* For a wait: `deadline` counts from the start of the ioctl, so it also holds in a time namespace. Since 0.11.0. */
+#define REGIONFS_RELATIVE 4u
+/*
+ * The caller is a party of the barrier in this word. If it dies or closes the file before its round is complete, the mount breaks
+ * the barrier. For REGIONFS_ADD_AND_WAIT with REGIONFS_ROUND_UP, and for REGIONFS_WAIT_AT_LEAST with the number of parties in `value`.
+ * Since 0.11.0.
+ */
+#define REGIONFS_PARTY 8u
 
 /* Set in `outcome` if the call has changed the word, also if its wait then fails. */
 #define REGIONFS_CHANGED 1u
@@ -111,7 +119,7 @@ static inline const char *regionfs_strerror(int fd, int error) {
     case EBADF: return "the descriptor is closed, or is not open for reading and writing";
     case EPERM: return "the file is sealed or in a read-only cache, so the wait could never end: use another file";
     case ETIMEDOUT: return "the deadline has passed";
-    case ECANCELED: return "the barrier is broken: a party has timed out, or has aborted or reset it";
+    case ECANCELED: return "the barrier is broken: a party has died or timed out, or has aborted or reset it";
     default: return strerror(error);
   }
 }
@@ -125,7 +133,7 @@ static inline uint64_t regionfs_round_up_(uint64_t value, uint64_t unit) { retur
 
 /*
  * The ioctl, repeated after EINTR and EAGAIN. It changes the word at most once: a REGIONFS_ADD_AND_WAIT that has added goes on as
- * a wait. It sets only the results of `call`, also if it fails.
+ * a wait. It sets only the results of `call`, also if it fails. Each repetition begins a REGIONFS_RELATIVE deadline again.
  */
 static inline int regionfs_perform(int fd, struct regionfs_call *call) {
   struct regionfs_call next = *call;
@@ -141,13 +149,17 @@ static inline int regionfs_perform(int fd, struct regionfs_call *call) {
       call->outcome = next.outcome;
     }
     if (result == 0) return 0;
+    if (errno == EINVAL && (next.flags & REGIONFS_PARTY) && !(next.outcome & REGIONFS_CHANGED)) { /* a mount of 0.10.0 */
+      next.flags &= ~REGIONFS_PARTY;
+      continue;
+    }
     if (errno != EINTR && errno != EAGAIN) return -1;
     if (next.outcome & REGIONFS_CHANGED) {
       if (next.operation != REGIONFS_ADD_AND_WAIT) return 0;
       if (next.flags & REGIONFS_ROUND_UP) next.operand = regionfs_round_up_(next.old + next.value, next.operand);
       next.operation = REGIONFS_WAIT_AT_LEAST;
       next.flags &= ~REGIONFS_ROUND_UP;
-      next.value = 0;
+      next.value = next.flags & REGIONFS_PARTY ? call->operand : 0;
     }
     if (errno == EAGAIN) {
       poll(NULL, 0, pause_ms);
@@ -249,23 +261,26 @@ static inline int regionfs_break_before_(int fd, uint64_t offset, int parties, u
  * stored into this file before. The barrier is then ready for the next round.
  *
  * At its deadline, a caller breaks the barrier and fails with ETIMEDOUT. The others, and all who come later, fail with ECANCELED.
- * All parties of a round pass, or none does. A party that is killed while it waits still counts for its round.
+ * All parties of a round pass, or none does. A party that dies before its round is complete breaks the barrier, even by SIGKILL.
+ * It still counts if its whole host is lost, or if its mount runs 0.10.0.
  */
 static inline int regionfs_barrier_wait(int fd, uint64_t offset, int parties, int64_t deadline) {
   /* An arrival learns only from the answer that the barrier was broken. So the first wait is short. */
   int64_t soon = regionfs_deadline(0.1);
   struct regionfs_call call = regionfs_call_(REGIONFS_ADD_AND_WAIT, offset, 1, (uint64_t)parties, soon < deadline ? soon : deadline);
-  uint64_t word, end;
+  struct regionfs_call rest = regionfs_call_(REGIONFS_WAIT_AT_LEAST, offset, (uint64_t)parties, 0, deadline);
+  uint64_t word;
   int waits;
   if (parties < 1) return regionfs_fail_(EINVAL);
-  call.flags = REGIONFS_ROUND_UP;
+  call.flags = REGIONFS_ROUND_UP | REGIONFS_PARTY;
   waits = regionfs_perform(fd, &call) < 0;
   if (waits && (errno != ETIMEDOUT || !(call.outcome & REGIONFS_CHANGED))) return -1;
   if (regionfs_is_broken_(call.old)) return regionfs_fail_(ECANCELED);
   word = call.current;
-  end = regionfs_round_up_(call.old + 1, (uint64_t)parties);
-  if (waits && regionfs_wait_at_least(fd, offset, end, deadline, &word) < 0) {
-    int broke = errno == ETIMEDOUT ? regionfs_break_before_(fd, offset, parties, end, &word) : -1;
+  rest.flags = REGIONFS_PARTY;
+  rest.operand = regionfs_round_up_(call.old + 1, (uint64_t)parties);
+  if (waits && regionfs_look_(fd, rest, &word) < 0) {
+    int broke = errno == ETIMEDOUT ? regionfs_break_before_(fd, offset, parties, rest.operand, &word) : -1;
     if (broke != 0) return broke < 0 ? -1 : regionfs_fail_(ETIMEDOUT);
   }
   if (regionfs_generation_(word) != regionfs_generation_(call.old) && regionfs_mark_(word) == regionfs_round_(call.old, parties))

@@ -20,7 +20,7 @@ import picocli.CommandLine.Spec;
       "Wait until N tasks on any hosts have arrived.",
       "%nThe file can serve any number of rounds, but always with the same N. Programs in C and"
           + " Python can join with their barrier at offset 0.",
-      "%nA task that times out, or gets SIGINT or SIGTERM, breaks the barrier. Then all who wait"
+      "%nA task that times out or is killed breaks the barrier. Then all who wait"
           + " or come later end with exit code 3. Remove the file to start again.%n"
     },
     footer = {

@@ -30,7 +30,10 @@ final class CounterFile implements AutoCloseable {
   private static final int ADD = 3;
   private static final int COMPARE_AND_SWAP = 4;
   private static final int WAIT_AT_LEAST = 6;
+  private static final int ADD_AND_WAIT = 7;
   private static final int RELAXED = 1;
+  private static final int ROUND_UP = 2;
+  private static final int PARTY = 8;
   private static final int CHANGED = 1;
 
   // The offsets in struct regionfs_call. The word's offset stays 0.
@@ -120,7 +123,20 @@ final class CounterFile implements AutoCloseable {
 
   /** Returns the word, or nothing after the deadline. The comparison is unsigned. */
   OptionalLong awaitAtLeast(long least, long deadline) {
-    Answer answer = call(WAIT_AT_LEAST, 0, least, deadline);
+    return reached(call(WAIT_AT_LEAST, 0, least, deadline));
+  }
+
+  /** Counts a barrier's party, whose death breaks the round from now on. Returns its ticket. */
+  long arrive(int parties) {
+    return call(ADD_AND_WAIT, ROUND_UP | PARTY, 1, parties, 0).old();
+  }
+
+  /** As {@link #awaitAtLeast}, for a party. */
+  OptionalLong awaitRound(int parties, long end, long deadline) {
+    return reached(call(WAIT_AT_LEAST, PARTY, parties, end, deadline));
+  }
+
+  private static OptionalLong reached(Answer answer) {
     return answer.timedOut() ? OptionalLong.empty() : OptionalLong.of(answer.current());
   }
 
@@ -134,13 +150,17 @@ final class CounterFile implements AutoCloseable {
     call.putInt(FLAGS, flags).putLong(DEADLINE, deadline);
     while (LibC.INSTANCE.ioctl(fd, REGIONFS_CALL, RawMemory.addressOf(call)) < 0) {
       SystemCallException failure = AtSyscalls.failure();
-      if (is(failure, Errno.ETIMEDOUT) && operation == WAIT_AT_LEAST) {
+      boolean hasChanged = (call.getInt(OUTCOME) & CHANGED) != 0;
+      if (is(failure, Errno.ETIMEDOUT) && (operation == WAIT_AT_LEAST || hasChanged)) {
         return new Answer(call.getLong(OLD), call.getLong(CURRENT), true);
+      }
+      if (is(failure, Errno.EINVAL) && (flags & PARTY) != 0 && !hasChanged) { // a mount of 0.10.0
+        return call(operation, flags & ~PARTY, value, operand, deadline);
       }
       if (!is(failure, Errno.EINTR) && !is(failure, Errno.EAGAIN)) {
         throw new CommandException(path + ": " + cause(failure), failure);
       }
-      if ((call.getInt(OUTCOME) & CHANGED) != 0) {
+      if (hasChanged) {
         break;
       }
       LockSupport.parkNanos(PAUSE.toNanos());

@@ -328,8 +328,14 @@ public final class Dispatcher implements AutoCloseable {
       case Opcode.OPEN -> files.open(in, out);
       case Opcode.CREATE -> newFiles.create(in, out, retries.mayRestart(in.thread()));
       case Opcode.TMPFILE -> newFiles.tmpfile(in, out);
-      case Opcode.RELEASE -> locks.release(in, out);
-      case Opcode.FLUSH -> locks.flush(in, out);
+      case Opcode.RELEASE -> {
+        words.beforeClose(in, true);
+        locks.release(in, out);
+      }
+      case Opcode.FLUSH -> {
+        words.beforeClose(in, false);
+        locks.flush(in, out);
+      }
       case Opcode.FSYNC -> files.fsync(in, out);
       case Opcode.FALLOCATE -> files.fallocate(in, out);
       case Opcode.LSEEK -> files.lseek(in, out);

@@ -10,6 +10,7 @@ import io.regionfs.fs.FileSystem;
 import io.regionfs.fs.FileWords;
 import io.regionfs.fs.fuse.protocol.Reply;
 import io.regionfs.fs.fuse.protocol.Request;
+import io.regionfs.fs.fuse.protocol.RequestLayout.Handle;
 import io.regionfs.fs.fuse.protocol.RequestLayout.Ioctl;
 import io.regionfs.fs.fuse.transport.Interrupts;
 import io.regionfs.memory.ReadSink;
@@ -32,6 +33,7 @@ final class WordHandlers {
   private final FileHandlers files;
   private final WordErrors errors;
   private final WaitingRequests waiting;
+  private final BarrierParties parties = new BarrierParties();
 
   WordHandlers(FileSystem fileSystem, FileHandlers files, Interrupts interrupts) {
     this.fileSystem = fileSystem;
@@ -56,7 +58,7 @@ final class WordHandlers {
       }
       WordCall call = request.call();
       WordFile file = files.toUseWords(in);
-      checkMode(in, file, call);
+      checkMode(in, request, file, call);
       if (file.file().isSealed()) {
         readSealed(request, call, file, out);
       } else {
@@ -67,11 +69,24 @@ final class WordHandlers {
     }
   }
 
-  /** A change returns the old word, so it must not serve a user who may only write the file. */
-  private void checkMode(Request in, WordFile file, WordCall call) {
+  /** Comes before the answer to a FLUSH or a RELEASE. */
+  void beforeClose(Request in, boolean isLast) {
+    long handle = in.int64(Handle.HANDLE);
+    if (parties.hasAny(handle) && isLast) {
+      parties.onRelease(handle, files.toUseWords(in));
+    } else if (parties.hasAny(handle)) {
+      parties.onFlush(handle, files.toUseWords(in));
+    }
+  }
+
+  /**
+   * A change returns the old word, so it must not serve a user who may only write the file. A
+   * party's wait can lead to a change.
+   */
+  private void checkMode(Request in, WordRequest request, WordFile file, WordCall call) {
     int mode = file.flags() & LibC.O_ACCMODE;
     boolean allowed =
-        call.change() == null
+        (call.change() == null && !request.isParty())
             ? mode == LibC.O_RDONLY || mode == LibC.O_RDWR
             : mode == LibC.O_RDWR || (mode == LibC.O_WRONLY && mayRead(in, file));
     if (!allowed) {
@@ -103,7 +118,15 @@ final class WordHandlers {
   }
 
   private void serve(Request in, WordRequest request, WordCall call, WordFile file, Reply out) {
-    WordCall.Result result = begin(in, request, call, file);
+    WordCall.Result result;
+    try {
+      result = begin(in, request, call, file);
+    } finally { // an arrival counts even if its call fails
+      BarrierParties.Arrival arrival = request.arrival(in.thread());
+      if (arrival != null) {
+        parties.add(in.int64(Handle.HANDLE), arrival);
+      }
+    }
     WordCondition until = result == null ? call.until() : call.conditionAfter(result.old());
     if (result == null || !until.isMetBy(result.current())) {
       if (request.hasChanged()) {

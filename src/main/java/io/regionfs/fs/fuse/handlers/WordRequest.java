@@ -9,6 +9,7 @@ import io.regionfs.fs.fuse.protocol.RequestLayout.Ioctl;
 import io.regionfs.memory.WordCall;
 import io.regionfs.memory.WordChange;
 import io.regionfs.memory.WordCondition;
+import io.regionfs.memory.words.BarrierWord;
 import io.regionfs.memory.words.WordWaits;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -49,13 +50,19 @@ final class WordRequest {
 
   private static final int RELAXED = 1;
   private static final int ROUND_UP = 2;
+  private static final int RELATIVE = 4;
+  private static final int PARTY = 8;
   private static final int CHANGED = 1;
 
   private final ByteBuffer struct;
 
+  /** What the struct's deadline counts from, on this process's clock. */
+  private final long originNanos;
+
   WordRequest(Request in) {
     struct = ByteBuffer.wrap(in.bytes(Ioctl.DATA, BYTES)).order(ByteOrder.nativeOrder());
     struct.putLong(OLD, 0).putLong(CURRENT, 0).putInt(OUTCOME, 0);
+    originNanos = (struct.getInt(FLAGS) & RELATIVE) != 0 ? System.nanoTime() : 0;
   }
 
   /** Whether an IOCTL request has this command. */
@@ -66,14 +73,21 @@ final class WordRequest {
   /** EINVAL if the request makes no sense. */
   WordCall call() {
     int operation = struct.getInt(OPERATION);
-    int known = operation == ADD_AND_WAIT ? RELAXED | ROUND_UP : RELAXED;
     boolean roundsUp = (struct.getInt(FLAGS) & ROUND_UP) != 0;
+    int known =
+        switch (operation) {
+          case WAIT_CHANGE -> RELAXED | RELATIVE;
+          case WAIT_AT_LEAST -> RELAXED | RELATIVE | PARTY;
+          case ADD_AND_WAIT -> RELAXED | RELATIVE | ROUND_UP | (roundsUp ? PARTY : 0);
+          default -> RELAXED;
+        };
     long offset = struct.getLong(OFFSET);
     long value = struct.getLong(VALUE);
     long operand = struct.getLong(OPERAND);
     if ((struct.getInt(FLAGS) & ~known) != 0
         || struct.getInt(RESERVED) != 0
-        || (roundsUp && operand == 0)) {
+        || (roundsUp && operand == 0)
+        || (isParty() && value == 0)) {
       throw new FsException(Errno.EINVAL, "an unknown flag, or a multiple of 0");
     }
     return switch (operation) {
@@ -97,6 +111,23 @@ final class WordRequest {
     return (struct.getInt(FLAGS) & RELAXED) != 0;
   }
 
+  boolean isParty() {
+    return (struct.getInt(FLAGS) & PARTY) != 0;
+  }
+
+  /** Null unless the caller is a barrier's party, and has arrived by now. */
+  BarrierParties.@Nullable Arrival arrival(int thread) {
+    long offset = struct.getLong(OFFSET);
+    long operand = struct.getLong(OPERAND);
+    if (isParty() && struct.getInt(OPERATION) == WAIT_AT_LEAST) {
+      return new BarrierParties.Arrival(thread, offset, struct.getLong(VALUE), operand);
+    }
+    return isParty() && hasChanged()
+        ? new BarrierParties.Arrival(
+            thread, offset, operand, BarrierWord.end(struct.getLong(OLD), operand))
+        : null;
+  }
+
   boolean waitsForChange() {
     return struct.getInt(OPERATION) == WAIT_CHANGE;
   }
@@ -104,7 +135,7 @@ final class WordRequest {
   /** The time until the deadline, or {@link WordWaits#FOREVER}. */
   long nanosLeft() {
     long deadline = struct.getLong(DEADLINE);
-    long now = System.nanoTime(); // CLOCK_MONOTONIC
+    long now = System.nanoTime() - originNanos; // CLOCK_MONOTONIC
     if (deadline == Long.MAX_VALUE) {
       return WordWaits.FOREVER;
     }
