@@ -1,26 +1,27 @@
 """Workers on several hosts take tasks from a queue: work_queue.py leader FILE WORKERS TASKS, and work_queue.py worker FILE"""
 import os
 import sys
+import time
 
 import regionfs
 
-SUM, FINISHED, TASKS = 0, 8, 16  # offsets in the file
-SLOTS, TASK_BYTES = 32, 64
-STOP = b""
+role, path = sys.argv[1:3]
+# The leader creates the files, so that its host is their home. A worker's host may then be lost.
+while role == "worker" and not os.path.exists(f"{path}.results"):
+    time.sleep(0.1)
+tasks, results = regionfs.Queue(path), regionfs.Queue(f"{path}.results")
 
-fd = os.open(sys.argv[2], os.O_RDWR | os.O_CREAT, 0o666)
-os.ftruncate(fd, TASKS + regionfs.Queue.size(SLOTS, TASK_BYTES))
-total, finished = regionfs.Word(fd, SUM), regionfs.Word(fd, FINISHED)
-tasks = regionfs.Queue(fd, TASKS, SLOTS, TASK_BYTES)
-
-if sys.argv[1] == "leader":
+if role == "leader":
     workers, count = int(sys.argv[3]), int(sys.argv[4])
-    for number in range(1, count + 1):
-        tasks.put(str(number).encode(), timeout=60)
-    for _ in range(workers):
-        tasks.put(STOP, timeout=60)
-    finished.wait_at_least(workers, timeout=60)
-    print("the sum of the squares is", total.load())
+    tasks.put_many(range(1, count + 1))
+    squares: dict[int, int] = {}  # by task, because a task can run twice
+    while len(squares) < count:
+        squares.update(results.get_many(64, timeout=60))
+    tasks.put_many([None] * workers)
+    print("the sum of the squares is", sum(squares.values()))
 else:
-    total.add(sum(int(task) ** 2 for task in iter(tasks.get, STOP)))
-    finished.add(1)
+    while True:
+        with tasks.task() as number:  # if this worker dies here, another one gets the task
+            if number is None:
+                break
+            results.put((number, number**2))

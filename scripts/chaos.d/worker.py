@@ -273,14 +273,12 @@ def atomic() -> Iterator[None]:
         yield
 
 
-class TicketWord(regionfs.Word):
-    """Remembers what a barrier's arrival has found, which names its round."""
+class TicketBarrier(regionfs.Barrier):
+    """Remembers what an arrival has found, which names its round."""
 
-    def _perform(self, operation: int, *arguments: int, **named: int) -> object:
-        call = super()._perform(operation, *arguments, **named)
-        if operation == regionfs._ADD_AND_WAIT:
-            self.ticket = call.old
-        return call
+    def _meet(self, *arguments: object) -> tuple[int, int]:
+        self.ticket, word = super()._meet(*arguments)
+        return self.ticket, word
 
 
 def barrier() -> Iterator[None]:
@@ -291,15 +289,14 @@ def barrier() -> Iterator[None]:
         arriving = False
         try:
             fresh = file.fd is None
-            shared = regionfs.Barrier(file.open(), 0, hosts)
-            word = shared._word = TicketWord(file.open(), 0)
+            shared = TicketBarrier(file.open(), 0, hosts)
             if fresh or shared.broken:  # after an error, its last arrival may still count
                 shared.reset()
             arriving = True
             index = shared.wait(BARRIER_SECONDS)
-            end("done", "passed", word.ticket // hosts, index)
+            end("done", "passed", shared.ticket // hosts, index)
         except regionfs.BrokenBarrierError:
-            end("done", "broken", word.ticket // hosts)
+            end("done", "broken", shared.ticket // hosts)
         except OSError as error:
             end("unknown" if arriving else "refused", name_of(error))
             file.close()

@@ -22,9 +22,7 @@ def build_wheel(wheel_directory: str, config_settings: object = None, metadata_d
         f"Metadata-Version: 2.1\nName: {project['name']}\nVersion: {project['version']}\nSummary: {project['description']}\n"
         f"License: Apache-2.0\nRequires-Python: {project['requires-python']}\n")
     files = {
-        # The module becomes a package, because type checkers ignore the types of single modules (PEP 561).
-        "regionfs/__init__.py": (HERE / "regionfs.py").read_bytes(),
-        "regionfs/py.typed": b"",
+        **{f"regionfs/{path.name}": path.read_bytes() for path in sorted((HERE / "regionfs").iterdir()) if path.is_file()},
         f"{release}.dist-info/METADATA": metadata.encode(),
         f"{release}.dist-info/WHEEL": f"Wheel-Version: 1.0\nGenerator: regionfs\nRoot-Is-Purelib: true\nTag: {TAG}\n".encode()}
     record = f"{release}.dist-info/RECORD"

@@ -1,7 +1,6 @@
 """What the Python module, regionfs.h and the commands do in single cases: behaviour.py MOUNT MOUNT C-RACER REGIONFS CLASS"""
 import errno
 import os
-import pickle
 import queue
 import signal
 import subprocess
@@ -55,6 +54,18 @@ class OnFile(unittest.TestCase):
         until(lambda: ") T " in Path(f"/proc/{process.pid}/stat").read_text())
         return process
 
+    def assert_a_kill_breaks_only_an_incomplete_round(self, command: list[object]) -> None:
+        barrier = Barrier(self.home, 0, 2)
+        for is_stopped, is_complete in (False, False), (True, False), (True, True):
+            process = self.sleeper(command) if is_stopped else self.start(*command)
+            until(lambda: barrier.n_waiting == 1)
+            if is_complete:
+                barrier.wait(PATIENCE)
+            process.kill()
+            process.wait(PATIENCE)
+            self.assertEqual(barrier.broken, not is_complete)
+            barrier.reset()
+
     def assert_sleepers_get_their_own_rounds_verdict(self, command: list[object]) -> None:
         barrier = Barrier(self.home, 0, 2)
 
@@ -105,7 +116,7 @@ class Words(OnFile):
         self.assertTrue(barrier.broken)
 
     def test_failures_name_their_cause(self) -> None:
-        with tempfile.NamedTemporaryFile() as foreign, self.other_path.open("rb") as read_only:
+        with open("/proc/self/comm", "r+b") as foreign, self.other_path.open("rb") as read_only:
             self.assertRaisesRegex(OSError, "not a regular file in a RegionFS mount", Word(foreign, 0).load)
             self.assertRaisesRegex(OSError, "RegionFS mount", Queue, foreign, 0, 1)
             self.assertIn("RegionFS mount", self.start(*IN_C, "count", foreign.name, 1).communicate()[1])
@@ -115,7 +126,6 @@ class Words(OnFile):
         self.assertRaises(ValueError, Word(self.other, 0).swap, 2**64)
         self.assertRaises(ValueError, Barrier, self.other, 0, 0)
         self.assertRaises(TypeError, Word, str(self.path), 0)
-        self.assertRaises(TypeError, pickle.dumps, Event(self.other, 0))
 
     def test_a_refusal_names_the_copies(self) -> None:
         directory = Path(HOME, "replicated")
@@ -162,6 +172,23 @@ class Barriers(OnFile):
         for racer in IN_C, IN_PYTHON:
             self.assert_sleepers_get_their_own_rounds_verdict([*racer, "once", self.other_path, 2, PATIENCE])
 
+    def test_a_killed_party_breaks_its_round(self) -> None:
+        for racer in IN_C, IN_PYTHON:
+            self.assert_a_kill_breaks_only_an_incomplete_round([*racer, "once", self.other_path, 2, PATIENCE])
+
+    def test_a_party_of_0_10_keeps_the_old_rule(self) -> None:
+        with self.other_path.open("r+b") as file:
+            Word(file, 0).add(1)
+        self.assertEqual(Barrier(self.home, 0, 2).wait(PATIENCE), 1)
+
+    def test_the_exit_of_a_partys_child_breaks_nothing(self) -> None:
+        here, there = Barrier(self.home, 0, 2), Barrier(self.other, 0, 2)
+        waiter = self.threads.submit(there.wait)
+        until(lambda: here.n_waiting == 1)
+        subprocess.run(["true"], pass_fds=[self.other], check=True)
+        os.close(os.dup(self.other))
+        self.assertEqual([here.wait(PATIENCE), waiter.result(PATIENCE)], [1, 0])
+
     def test_the_word_never_wraps(self) -> None:
         barrier = Barrier(self.other, 0, 2)
         Word(self.home, 0).swap(0xFFFE << 48)
@@ -207,11 +234,11 @@ class Queues(OnFile):
         shared, (held, says_held), (ends, end) = Queue(self.other, 0, 2, 8), os.pipe(), os.pipe()
         if (producer := os.fork()) == 0:
             os.close(end)
-            with shared._lock.held():
-                if os.fork() == 0:
-                    os.write(says_held, b"x")
-                os.read(ends, 1)
-                os._exit(0)
+            lock = shared._store._lock.request()
+            if lock.is_decided and os.fork() == 0:
+                os.write(says_held, b"x")
+            os.read(ends, 1)
+            os._exit(0)
         self.addCleanup(os.close, end)
         os.read(held, 1)
         put = self.threads.submit(shared.put, b"next")
@@ -248,6 +275,9 @@ class Commands(OnFile):
 
     def test_a_slow_task_gets_the_verdict_of_its_own_round(self) -> None:
         self.assert_sleepers_get_their_own_rounds_verdict([REGIONFS, "barrier", self.other_path, 2])
+
+    def test_a_killed_task_breaks_its_round(self) -> None:
+        self.assert_a_kill_breaks_only_an_incomplete_round([REGIONFS, "barrier", self.other_path, 2])
 
     def test_a_signal_breaks_the_barrier(self) -> None:
         task, barrier = self.start(REGIONFS, "barrier", self.other_path, 2), Barrier(self.home, 0, 2)

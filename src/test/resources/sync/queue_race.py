@@ -5,6 +5,7 @@
 Each QUEUE-FILE is the same file on another host. The programs of a host are children of one process, and share its Queue.
 """
 import collections
+import fcntl
 import itertools
 import os
 import queue
@@ -114,9 +115,9 @@ def race() -> int:
 
 
 def check(killed_consumers: int) -> None:
-    for shared in queues:  # no lock is left, and no put is under way
-        with shared._lock.held():
-            pass
+    for fd in files:  # no lock is left, and no put is under way
+        fcntl.lockf(fd, fcntl.LOCK_EX)
+        fcntl.lockf(fd, fcntl.LOCK_UN)
     done = ledger("got-0")
     try:
         while True:

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.regionfs.testing.Rounds;
+import io.regionfs.testing.Seeds;
 import io.regionfs.testing.cluster.Bindings;
 import io.regionfs.testing.cluster.CommonCluster;
 import io.regionfs.testing.cluster.Shell;
@@ -39,6 +40,20 @@ class BindingsIT extends CommonCluster {
   }
 
   @Test
+  void objectsByPathSurviveRacesAndKills() throws Exception {
+    onTwoHosts("objects.py", "Pickling", "Locks", "Barriers");
+    onTwoHosts("queues.py", "Race");
+  }
+
+  @Test
+  @Tag("full")
+  void allThatWorksLocallyWorksOnTwoHosts() throws Exception {
+    for (String program : LocalObjectsTest.PROGRAMS) {
+      onTwoHosts(program);
+    }
+  }
+
+  @Test
   @Tag("full")
   void theCommandsCountWaitAndMeet(@TempDir Path scratch) throws Exception {
     behave(scratch, "Commands");
@@ -61,6 +76,17 @@ class BindingsIT extends CommonCluster {
           python3 -c 'from regionfs import Word'\
         """;
     cluster.shell.run("sh", "-c", script, Bindings.PYTHON, target).succeeded();
+  }
+
+  private void onTwoHosts(String program, Object... classes) throws Exception {
+    String directory = "objects-" + System.nanoTime();
+    Path home = cluster.mnt(1).resolve(directory);
+    cluster.exec(1, "mkdir", home).succeeded();
+    Object[] arguments =
+        Shell.words(classes, Seeds.choose(), home, cluster.mnt(2).resolve(directory));
+    Object[] command = Bindings.inPython(SyncRace.PROGRAMS.resolve(program));
+    cluster.exec(2, Shell.words(arguments, command)).succeeded();
+    cluster.exec(1, "rm", "-r", home).succeeded();
   }
 
   private void behave(Path scratch, Object... classes) throws Exception {

@@ -5,7 +5,10 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.regionfs.base.posix.HostFeature;
 import io.regionfs.base.posix.HostFeatures;
+import io.regionfs.testing.cluster.Bindings;
 import io.regionfs.testing.cluster.ClusterFixture;
+import io.regionfs.testing.cluster.Shell;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -32,6 +35,30 @@ class BindingsUnderFaultsIT {
         race.awaitProgress();
       }
       race.finish();
+    }
+  }
+
+  @Test
+  void aLostHostBreaksItsRoundAndLosesItsTaskAndLock(@TempDir Path signals) throws Exception {
+    Files.setAttribute(signals, "unix:mode", 0777);
+    Object[] program = Bindings.inPython(SyncRace.PROGRAMS.resolve("lost_host.py"));
+    try (ClusterFixture cluster = new ClusterFixture(2)) {
+      Object[] home = {"home", cluster.mnt(1), signals};
+      Object[] lost = {"lost", cluster.mnt(2), signals};
+      List<Process> programs =
+          List.of(
+              cluster.start(1, Shell.words(home, program)),
+              cluster.start(2, Shell.words(lost, program)));
+      try {
+        await("host 2 waits", () -> Files.exists(signals.resolve("ready")));
+        cluster.cluster("cut", 2).succeeded();
+        await("host 1 has taken over", () -> Files.exists(signals.resolve("replaced")));
+        cluster.cluster("heal", 2).succeeded();
+        Files.createFile(signals.resolve("healed"));
+        Shell.awaitSuccess(programs);
+      } finally {
+        programs.forEach(Process::destroyForcibly);
+      }
     }
   }
 
