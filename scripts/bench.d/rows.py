@@ -79,8 +79,9 @@ SYNC = {
     "add": ("add to a counter", "a small append"),
     "barrier": ("a barrier of three", "`pwrite` and `pread`"),
     "waiters": ("two programs wait for a second", "they sleep"),
-    "queue_small": ("a queue's item of 64 B", ""),
-    "queue_large": ("a queue's item of 64 KiB", ""),
+    "queue_small": ("a queue's item of 64 B", "`Queue(fd, …)`"),
+    "queue_batch": ("the same in batches of 64; Redis pipelined", ""),
+    "queue_large": ("a queue's item of 64 KiB", "`Queue(fd, …)`"),
     "handover": ("hand over 64 KiB in a mapping", "under `flock`")}
 
 LATENCY = {

@@ -18,5 +18,5 @@ def section(figures: Figures) -> list[str]:
     note = (
         "An ordinary user's Python programs run on three hosts. Each cell has the processor time of all processes, "
         "and then the wall time, in µs. Above 1×, RegionFS takes more processor time than Redis.")
-    head = ["Operation", "RegionFS", "RegionFS without atomic operations", "Redis", "Cost vs. Redis"]
+    head = ["Operation", "RegionFS", "RegionFS, the other way", "Redis", "Cost vs. Redis"]
     return ["## Counting, waiting and meeting", note, table(head, lines)] if lines else []

@@ -20,6 +20,7 @@ import regionfs
 
 ADDS, BARRIERS, ITEMS, BUFFERS, WAIT_SECONDS = 5000, 1500, 1500, 500, 4
 PARTIES, QUEUE_SLOTS, SMALL_BYTES, LARGE_BYTES, RING_SLOTS = 3, 32, 64, 64 << 10, 8
+BATCH, BATCHED_ITEMS = 64, 64 * 300
 PRODUCER, CONSUMER = 2, 3
 FILE_BYTES = 16 << 20
 # The words of a hand-over lie behind the mapped ring.
@@ -36,16 +37,26 @@ class Redis:
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.replies = self.socket.makefile("rb")
 
-    def number(self, *words: bytes) -> int:
+    @staticmethod
+    def command(*words: bytes) -> bytes:
+        return b"".join([b"*%d\r\n" % len(words), *(b"$%d\r\n%b\r\n" % (len(word), word) for word in words)])
+
+    def next_number(self) -> int:
         """Returns a reply that is a number, or the length of one that is a list."""
-        self.socket.sendall(b"".join([b"*%d\r\n" % len(words), *(b"$%d\r\n%b\r\n" % (len(word), word) for word in words)]))
         return int(self.replies.readline()[1:])
+
+    def next_popped(self) -> bytes:
+        values = [self.replies.read(self.next_number() + 2) for _ in range(self.next_number())]
+        return values[1][:-2] if values else b""
+
+    def number(self, *words: bytes) -> int:
+        self.socket.sendall(self.command(*words))
+        return self.next_number()
 
     def pop(self, key: bytes, seconds: int = 0) -> bytes:
         """Returns nothing after the time."""
-        values = [self.replies.read(int(self.replies.readline()[1:]) + 2)
-                  for _ in range(self.number(b"BLPOP", key, b"%d" % seconds))]
-        return values[1][:-2] if values else b""
+        self.socket.sendall(self.command(b"BLPOP", key, b"%d" % seconds))
+        return self.next_popped()
 
 
 @dataclass(frozen=True)
@@ -54,6 +65,7 @@ class Rank:
 
     host: int
     fd: int
+    queue: Path
     redis: Redis
     key: bytes
     pipes: Path
@@ -144,6 +156,12 @@ def pass_on(rank: Rank, count: int, size: int, put: Callable[[int, bytes], objec
 
 
 def enqueue(size: int, rank: Rank) -> Run:
+    queue: regionfs.Queue[bytes] = regionfs.Queue(rank.queue, QUEUE_SLOTS)
+    rank.cleanup.callback(queue.close)
+    return pass_on(rank, ITEMS, size, lambda _, item: queue.put(item), lambda _: queue.get())
+
+
+def enqueue_by_descriptor(size: int, rank: Rank) -> Run:
     queue = regionfs.Queue(rank.fd, 0, QUEUE_SLOTS, size)
     rank.cleanup.callback(queue.close)
     return pass_on(rank, ITEMS, size, lambda _, item: queue.put(item), lambda _: queue.get())
@@ -152,6 +170,40 @@ def enqueue(size: int, rank: Rank) -> Run:
 def enqueue_in_redis(size: int, rank: Rank) -> Run:
     return pass_on(
         rank, ITEMS, size, lambda _, item: rank.redis.number(b"RPUSH", rank.key, item), lambda _: rank.redis.pop(rank.key))
+
+
+def pass_batches(rank: Rank, put: Callable[[list[bytes]], object], get: Callable[[], list[bytes]]) -> Run:
+    def produce() -> int:
+        for first in range(0, BATCHED_ITEMS, BATCH):
+            put([content(number, SMALL_BYTES) for number in range(first, first + BATCH)])
+        return 0
+
+    def consume() -> int:
+        return sum(item == content(number, SMALL_BYTES)
+                   for first in range(0, BATCHED_ITEMS, BATCH) for number, item in enumerate(get(), first))
+
+    return produce if rank.host == PRODUCER else consume
+
+
+def enqueue_batches(rank: Rank) -> Run:
+    queue = regionfs.Queue(rank.queue, QUEUE_SLOTS * BATCH)
+    rank.cleanup.callback(queue.close)
+    return pass_batches(rank, queue.put_many, lambda: queue.get_many(BATCH))
+
+
+def pipeline_in_redis(rank: Rank) -> Run:
+    redis = rank.redis
+
+    def put(items: list[bytes]) -> None:
+        redis.socket.sendall(b"".join(redis.command(b"RPUSH", rank.key, item) for item in items))
+        for _ in items:
+            redis.next_number()
+
+    def get() -> list[bytes]:
+        redis.socket.sendall(redis.command(b"BLPOP", rank.key, b"0") * BATCH)
+        return [redis.next_popped() for _ in range(BATCH)]
+
+    return pass_batches(rank, put, get)
 
 
 def mapped_ring(rank: Rank) -> mmap.mmap:
@@ -228,7 +280,7 @@ class Program:
     hosts: tuple[int, ...] = (PRODUCER, CONSUMER)
 
 
-# By ROW.WAY. The way "files" is what a program does in RegionFS without atomic operations.
+# By ROW.WAY. The way "files" is the other way in RegionFS: without atomic operations, or the queue that takes a descriptor.
 PROGRAMS = {
     "add.regionfs": Program(add, 2 * ADDS, sum(range(2 * ADDS))),
     "add.files": Program(append, 2 * ADDS, 2 * ADDS),
@@ -239,7 +291,9 @@ PROGRAMS = {
        for way, prepare in (("regionfs", wait_for_word), ("files", sleep), ("redis", wait_in_redis))},
     **{f"queue_{row}.{way}": Program(partial(prepare, size), ITEMS, ITEMS)
        for row, size in (("small", SMALL_BYTES), ("large", LARGE_BYTES))
-       for way, prepare in (("regionfs", enqueue), ("redis", enqueue_in_redis))},
+       for way, prepare in (("regionfs", enqueue), ("files", enqueue_by_descriptor), ("redis", enqueue_in_redis))},
+    **{f"queue_batch.{way}": Program(prepare, BATCHED_ITEMS, BATCHED_ITEMS)
+       for way, prepare in (("regionfs", enqueue_batches), ("redis", pipeline_in_redis))},
     **{f"handover.{way}": Program(prepare, BUFFERS, BUFFERS)
        for way, prepare in (("regionfs", hand_over), ("files", hand_over_under_flock), ("redis", hand_over_in_redis))}}
 
@@ -248,6 +302,7 @@ def create(path: Path, pipes: Path) -> None:
     for earlier in path.parent.iterdir():
         earlier.unlink()
     path.write_bytes(bytes(FILE_BYTES))
+    Path(f"{path}.queue").touch(0o600)
     for name in "filled", "emptied":
         os.mkfifo(f"{pipes}.{name}")
 
@@ -272,7 +327,8 @@ def main() -> None:
         elif order == "open":
             fd = os.open(path, os.O_RDWR)
             cleanup.callback(os.close, fd)
-            run = PROGRAMS[program].prepare(Rank(host, fd, redis, name.encode(), directory / name, cleanup))
+            rank = Rank(host, fd, Path(f"{path}.queue"), redis, name.encode(), directory / name, cleanup)
+            run = PROGRAMS[program].prepare(rank)
         elif order == "close":
             cleanup.close()
         print(*timed(run) if order == "run" else ["done"], flush=True)

@@ -6,8 +6,9 @@ from pathlib import Path
 from rows import SYNC, Figures
 from transfer_report import MedianOf
 
-# Which cost of a row may be at most which share of that without atomic operations.
-TARGETS = {"add": ("us", 1.2), "barrier": ("us", 0.5), "waiters": ("us", 1), "handover": ("wall_us", 1)}
+# Which cost of a row may be at most which share of that of the other way.
+TARGETS = {
+    "add": ("us", 1.2), "barrier": ("us", 0.5), "waiters": ("us", 1), "handover": ("wall_us", 1), "queue_small": ("us", 0.6)}
 
 
 def report(out: Path, median_of: MedianOf) -> Figures:
@@ -26,5 +27,7 @@ def report(out: Path, median_of: MedianOf) -> Figures:
         if row in TARGETS:
             cost, most = TARGETS[row]
             target = {"ratio": costs[f"regionfs_{cost}"] / costs[f"files_{cost}"], "at_most": most}
+        elif row == "queue_batch":  # against Redis without pipelining
+            target = {"ratio": costs["regionfs_us"] / median("queue_small.redis", "us"), "at_most": 1}
         figures[f"sync_{row}"] = {**target, "redis_ratio": costs["regionfs_us"] / costs["redis_us"], **costs}
     return figures
