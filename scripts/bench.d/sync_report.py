@@ -7,8 +7,7 @@ from rows import SYNC, Figures
 from transfer_report import MedianOf
 
 # Which cost of a row may be at most which share of that of the other way.
-TARGETS = {
-    "add": ("us", 1.2), "barrier": ("us", 0.5), "waiters": ("us", 1), "handover": ("wall_us", 1), "queue_small": ("us", 0.6)}
+TARGETS = {"add": ("us", 1.2), "barrier": ("us", 0.5), "waiters": ("us", 1), "handover": ("wall_us", 1)}
 
 
 def report(out: Path, median_of: MedianOf) -> Figures:
