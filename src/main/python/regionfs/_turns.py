@@ -16,6 +16,7 @@ T = TypeVar("T")
 
 # How long a call goes on after its deadline while only other calls are in its way.
 GRACE_NANOS = 250_000_000
+_LINE_GRACE_NANOS = 1_000_000_000
 _SLICE_SECONDS = 0.5
 _SLOWEST_BYTES_PER_SECOND = 20e6
 _ALONE_CALLS = 16
@@ -55,7 +56,7 @@ class Turns:
         """`attempt` gets a deadline, and whether to distrust what it has seen of the queue. Returns None after the deadline."""
         self._calls_alone += 1
         is_alone = self._calls_alone > _ALONE_CALLS and self._calls_alone % _ALONE_CALLS != 0
-        request, has_missed = None, False
+        request, has_missed, last = None, False, with_grace(deadline)
         caller = os.getpid(), threading.get_ident()
         is_nested = caller in self._callers
         try:
@@ -66,11 +67,15 @@ class Turns:
                     request = request or self._lock.request()
                     self._await_turn(request, deadline)
                     is_late = has_passed(deadline)
+                    # The line moves, and there is an item. A far host would lose each race outside of the line.
+                    if is_late and not request.is_decided and not request.is_overdue and self._progress():
+                        request.wait(deadline + _LINE_GRACE_NANOS)
+                        last = with_grace(deadline_in(0))
                 until = 0 if self._idle and request else min(deadline, deadline_in(_SLICE_SECONDS))
                 result = attempt(until, is_late or has_missed or self._calls_alone <= _ALONE_CALLS)
                 if not isinstance(result, Miss):
                     return result
-                if is_late and (result is Miss.NOT_READY or has_passed(with_grace(deadline))):
+                if is_late and (result is Miss.NOT_READY or has_passed(last)):
                     return None
                 has_missed = True
                 if result is Miss.OVERTAKEN:
