@@ -71,7 +71,7 @@ class ObjectFile(OwnedFile):
                                                  "run that user's code: pass trust_others=True to accept that")
             if identity and (status.st_size < HEAD_BYTES or self.load(_IDENTITY) != identity):
                 raise replaced(self)
-            self._identity = identity or self._set_up(kind, (_MAGIC << 8 | kind) << 32 | parameter)
+            self.identity = identity or self._set_up(kind, (_MAGIC << 8 | kind) << 32 | parameter)
         except BaseException:
             self.close()
             raise
@@ -94,7 +94,7 @@ class ObjectFile(OwnedFile):
         return self.load(_IDENTITY) or self.compare_and_swap(_IDENTITY, 0, own) or own
 
     def __reduce__(self) -> tuple[Callable[..., File], tuple[object, ...]]:
-        return ObjectFile, (self._path, *self._arguments, False, self._identity)
+        return ObjectFile, (self._path, *self._arguments, False, self.identity)
 
 
 S = TypeVar("S", bound="Shared")

@@ -3,11 +3,15 @@
 The versions are numbered subdirectories. Beside them is the file .versions. Its first word has the newest number, and in its low
 bits how many followers have got that version. A user of a version names it in a seat (_seats.py), and then reads the floor.
 A publisher raises the floor, and then reads the seats. So it never removes a version that somebody has got.
+
+A publisher removes only what has the random identity of .versions in a name: drafts and trash in their own, and a version in that
+of an empty file in it. That name has the version's number too, so a copy under another number is the user's.
 """
 
 from __future__ import annotations
 
 import errno
+import itertools
 import os
 import re
 import shutil
@@ -28,7 +32,8 @@ _NEWEST, _FLOOR = 0, OWN_WORDS
 _COUNT_BITS = 24
 # A publisher locks the word of its draft's number, far behind the file's end.
 _DRAFT_LOCKS = 2**32
-_DRAFT, _REMOVED, _VERSION = re.compile(r"\.new-([0-9]{1,15})"), re.compile(r"\.old-.*"), re.compile(r"[1-9][0-9]{0,11}")
+_DRAFT, _TRASH, _MARK = "new", "old", "version"
+_VERSION = re.compile(r"[1-9][0-9]{0,11}")
 _SEALED = "user.regionfs.sealed"
 _USUAL_FOLLOWERS = 128
 _POLL_SECONDS = 0.05
@@ -43,18 +48,15 @@ def publish(path: StrPath, keep: int = 2) -> Iterator[Path]:
     """Gives an empty directory. When the block ends, its files are sealed, and it becomes the newest version in `path`.
 
     If the block raises or the program dies, no version appears. Versions before the last `keep` are removed, unless they are in
-    use. The directory `path` is created if it is missing. Keep nothing else in it.
+    use. The directory `path` must be missing or empty at first. What others add to it later is never removed.
     """
     keep, root = within("keep", keep, 1), _directory(path)
-    root.mkdir(parents=True, exist_ok=True)
-    if not (root / _STATE).exists():
-        with suppress(OSError):  # it was not set
-            os.removexattr(root, _SEALED)
+    _adopt(root)
     state = ObjectFile(root / _STATE, Kind.VERSIONS)
-    own, number = Descriptor(state), int.from_bytes(os.urandom(6), "big")
-    draft = root / f".new-{number}"
+    own, number = Descriptor(state), _random_number()
+    draft = root / _name(_DRAFT, state, number)
     try:
-        _remove_drafts(root, own)
+        _remove_drafts(root, state, own)
         if not own.try_lock(_DRAFT_LOCKS + number * WORD_BYTES):
             raise state.failure(errno.EBUSY, "another program has locked the file")
         draft.mkdir()
@@ -65,11 +67,45 @@ def publish(path: StrPath, keep: int = 2) -> Iterator[Path]:
             _commit(root, draft, state, own, keep)
         finally:
             if not own.closed:  # or this is a forked child
-                _remove(draft)
-                _empty_trash(root)
+                _remove(draft, state)
+                _empty_trash(root, state)
     finally:
         own.close()
         state.close()
+
+
+def _adopt(root: Path) -> None:
+    root.mkdir(parents=True, exist_ok=True)
+    # A racing publisher creates .versions before all else, so that is looked for last.
+    names = os.listdir(root)
+    if (root / _STATE).exists():
+        return
+    if names:
+        raise OSError(errno.ENOTEMPTY, f"the directory has entries that publish() did not make, such as {min(names)!r}: "
+                                       "publish into a new or empty directory", str(root))
+    with suppress(OSError):  # it was not set
+        os.removexattr(root, _SEALED)
+
+
+def _random_number() -> int:
+    return int.from_bytes(os.urandom(6), "big")
+
+
+def _name(role: str, state: ObjectFile, number: int | str) -> str:
+    return f".{role}-{state.identity:016x}-{number}"
+
+
+def _numbers(directory: Path, role: str, state: ObjectFile) -> list[int]:
+    pattern = re.compile(re.escape(_name(role, state, "")) + "([0-9]{1,15})")
+    return [int(match[1]) for match in map(pattern.fullmatch, os.listdir(directory)) if match]
+
+
+def _is_published(root: Path, state: ObjectFile, number: int) -> bool:
+    directory = root / str(number)
+    try:
+        return not directory.is_symlink() and number in _numbers(directory, _MARK, state)
+    except (FileNotFoundError, NotADirectoryError, PermissionError):
+        return False
 
 
 def _seal(directory: Path) -> None:
@@ -87,35 +123,37 @@ def _commit(root: Path, draft: Path, state: ObjectFile, own: Descriptor, keep: i
         request.wait(FOREVER)
         # This fails if the host has lost the draft's lock. Another publisher may then have removed a part of the draft.
         announced = own.load(_NEWEST) >> _COUNT_BITS
-        numbers = sorted(int(name) for name in os.listdir(root) if _VERSION.fullmatch(name))
-        numbers.append(max([announced, *numbers]) + 1)
+        taken = {int(name) for name in os.listdir(root) if _VERSION.fullmatch(name)}
+        numbers = sorted(number for number in taken if _is_published(root, state, number))
+        numbers.append(next(number for number in itertools.count(max([announced, *numbers]) + 1) if number not in taken))
+        (draft / _name(_MARK, state, numbers[-1])).touch(exist_ok=False)
         draft.rename(root / str(numbers[-1]))
         request.descriptor.swap(_NEWEST, numbers[-1] << _COUNT_BITS)
         if (old := numbers[:-keep]) and old[-1] >= own.load(_FLOOR):
             request.descriptor.swap(_FLOOR, old[-1] + 1)
         for number in old:
             if not is_named(own, number):
-                _remove(root / str(number))
+                _remove(root / str(number), state)
     finally:
         lock.leave(request)
 
 
-def _remove(directory: Path) -> None:
+def _remove(directory: Path, state: ObjectFile) -> None:
     """Nobody sees a part of it."""
     with suppress(OSError):  # it is gone, or the next publisher tries again
-        directory.rename(directory.with_name(f".old-{os.urandom(8).hex()}"))
+        directory.rename(directory.with_name(_name(_TRASH, state, _random_number())))
 
 
-def _remove_drafts(root: Path, own: Descriptor) -> None:
-    for name in os.listdir(root):
-        if (draft := _DRAFT.fullmatch(name)) and own.other_lock(_DRAFT_LOCKS + int(draft[1]) * WORD_BYTES) is None:
-            _remove(root / name)
-    _empty_trash(root)
+def _remove_drafts(root: Path, state: ObjectFile, own: Descriptor) -> None:
+    for number in _numbers(root, _DRAFT, state):
+        if own.other_lock(_DRAFT_LOCKS + number * WORD_BYTES) is None:
+            _remove(root / _name(_DRAFT, state, number), state)
+    _empty_trash(root, state)
 
 
-def _empty_trash(root: Path) -> None:
-    for name in filter(_REMOVED.fullmatch, os.listdir(root)):
-        shutil.rmtree(root / name, ignore_errors=True)
+def _empty_trash(root: Path, state: ObjectFile) -> None:
+    for number in _numbers(root, _TRASH, state):
+        shutil.rmtree(root / _name(_TRASH, state, number), ignore_errors=True)
 
 
 def wait_for_followers(path: StrPath, count: int, timeout: float | None = None) -> bool:

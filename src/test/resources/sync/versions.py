@@ -2,6 +2,7 @@
 import os
 import pickle
 import random
+import shutil
 import signal
 from functools import partial
 from pathlib import Path
@@ -53,6 +54,28 @@ class Versions(InDirectory):
             (directory / "a").touch()
             raise KeyError
         self.assertEqual([self.names(), follow(self.there).poll()], [[], None])
+
+    def test_a_directory_with_other_entries_is_refused_and_unchanged(self) -> None:
+        (self.here / "100").mkdir(parents=True)
+        if not IS_LOCAL:
+            os.setxattr(self.here, "user.regionfs.sealed", b"1")
+        self.assertRaisesRegex(OSError, "did not make, such as '100'.*empty directory", publish_text, self.there, 1)
+        self.assertEqual(os.listdir(self.here), ["100"])
+        if not IS_LOCAL:
+            self.assertEqual(os.getxattr(self.here, "user.regionfs.sealed"), b"1")
+
+    def test_entries_that_are_added_later_stay(self) -> None:
+        for number in range(2):
+            publish_text(self.here, number, keep=1)
+        added = ["1", "3", "100", ".old-notes", ".old-0123456789abcdef", ".new-7"]
+        for name in added:
+            shutil.copytree(self.here / "2", self.here / name)
+        (self.here / "4").mkdir()
+        (self.here / "5").touch()
+        for number in range(2):
+            publish_text(self.there, "new", keep=1)
+        self.assertEqual([self.names(), text_of(next(follow(self.here)))], [sorted([*added, "4", "5", "7"]), "new"])
+        self.assertEqual({(self.here / name / "sub/b").read_text() for name in added}, {"1"})
 
     def test_the_trainer_waits_for_followers(self) -> None:
         followers = [follow(self.here), follow(self.there)]
