@@ -106,8 +106,14 @@ class WordLock:
 
     def _end(self, request: Request) -> None:
         if not request.descriptor.closed:
-            with suppress(OSError):  # the descriptor is dropped then, which ends its lock too
+            try:
                 request.descriptor.unlock(self._offset)
+            except BaseException as failure:  # also a signal handler's, whose traceback would keep the descriptor
+                with suppress(OSError):
+                    request.descriptor.close()  # which ends its lock too
+                if not isinstance(failure, OSError):
+                    raise
+            else:
                 self._descriptors.give(request.descriptor)
 
 

@@ -7,6 +7,7 @@ its turn, and then counts its gets by compare-and-swap. If that succeeds, no pro
 
 from __future__ import annotations
 
+import _signal  # type: ignore[import]  # signal.getsignal is too slow for each put
 import _thread
 import errno
 import struct
@@ -29,10 +30,16 @@ def size(maxsize: int, item_bytes: int) -> int:
     return _HEAD_BYTES + within("maxsize", maxsize, 1, 2**32 - 1) * slot
 
 
+def _has_handlers() -> bool:
+    """Python's own handler of SIGINT only raises. Only the main thread can set another, so none appears during its call."""
+    handlers = filter(callable, map(_signal.getsignal, range(1, _signal.NSIG)))
+    return any(handler is not _signal.default_int_handler for handler in handlers)
+
+
 def _without_handlers(work: Callable[[list[bool]], int]) -> int:
     """Runs the work where no signal handler interrupts it. Its argument gets an element when the caller has stopped waiting."""
     left: list[bool] = []
-    if threading.get_ident() != threading.main_thread().ident:
+    if threading.get_ident() != threading.main_thread().ident or not _has_handlers():
         return work(left)
     outcome: list[int | BaseException] = []
     done = threading.Lock()
@@ -87,9 +94,9 @@ class Slots:
         # A program may lock all of a file that has other data too. A sleeping consumer's turn would block it.
         has_other_data = offset > 0 or file_bytes > end
         self._turns = Turns(file, self._gets, partial(_progress, file, offset, item_bytes),
-                            partial(_await_item, file, offset) if has_other_data else None)
+                            partial(_await_item, file, offset) if has_other_data else None, is_lazy=True)
         # Both words only grow, so a value that any thread has seen is a lower bound.
-        self._seen_puts = self._seen_gets = 0
+        self._seen_puts = self._seen_gets = file.load(self._gets)
 
     def count(self) -> int:
         gets = self._file.load(self._gets)

@@ -20,6 +20,7 @@ _LINE_GRACE_NANOS = 1_000_000_000
 _SLICE_SECONDS = 0.5
 _SLOWEST_BYTES_PER_SECOND = 20e6
 _ALONE_CALLS = 16
+_LOOK_SECONDS = 0.1
 
 
 class Miss(enum.Enum):
@@ -35,18 +36,20 @@ class Turns:
     """The turn is a file lock, so it passes on when its holder dies. It only orders the calls, and the queue's words decide.
 
     So a call may go without it: at its deadline, if the holder is stopped or lost, and in a handler that interrupts a call.
-    A program that has the queue to itself saves the lock's cost. It takes only every 16th turn, to notice newcomers.
+    A program that has the queue to itself saves the lock's cost. It only looks now and then whether a newcomer has the turn.
     """
 
     def __init__(self, file: File, offset: int, progress: Callable[[], tuple[int, int] | None],
-                 idle: Callable[[int], object] | None = None) -> None:
+                 idle: Callable[[int], object] | None = None, is_lazy: bool = False) -> None:
         """`progress` gives the word that the holder would change and the bytes that it has to copy, or None if it has to wait.
 
         With `idle`, which sleeps until that wait may be over, no call holds the turn while it sleeps.
+        A lazy one takes no turn until it has met another user. Its lock would keep another host from granting its own locks.
         """
         self._lock, self._offset = WordLock(file, offset), offset
-        self._progress, self._idle = progress, idle
-        self._calls_alone = 0
+        self._progress, self._idle, self._is_lazy = progress, idle, is_lazy
+        self._calls_alone = _ALONE_CALLS if is_lazy else 0
+        self._next_look = 0
         self._callers: set[tuple[int, int]] = set()
 
     def on_other_user(self) -> None:
@@ -54,8 +57,7 @@ class Turns:
 
     def serve(self, attempt: Callable[[int, bool], T | Miss], deadline: int) -> T | None:
         """`attempt` gets a deadline, and whether to distrust what it has seen of the queue. Returns None after the deadline."""
-        self._calls_alone += 1
-        is_alone = self._calls_alone > _ALONE_CALLS and self._calls_alone % _ALONE_CALLS != 0
+        is_alone = self._is_alone(deadline)
         request, has_missed, last = None, False, with_grace(deadline)
         caller = os.getpid(), threading.get_ident()
         is_nested = caller in self._callers
@@ -71,7 +73,10 @@ class Turns:
                     if is_late and not request.is_decided and not request.is_overdue and self._progress():
                         request.wait(deadline + _LINE_GRACE_NANOS)
                         last = with_grace(deadline_in(0))
-                until = 0 if self._idle and request else min(deadline, deadline_in(_SLICE_SECONDS))
+                if self._is_lazy and not request:
+                    until = deadline
+                else:
+                    until = 0 if self._idle and request else min(deadline, deadline_in(_SLICE_SECONDS))
                 result = attempt(until, is_late or has_missed or self._calls_alone <= _ALONE_CALLS)
                 if not isinstance(result, Miss):
                     return result
@@ -92,6 +97,15 @@ class Turns:
 
     def close(self) -> None:
         self._lock.close()
+
+    def _is_alone(self, deadline: int) -> bool:
+        self._calls_alone += 1
+        is_due = self._calls_alone > _ALONE_CALLS and self._calls_alone % _ALONE_CALLS == 1
+        if is_due and has_passed(self._next_look) and not has_passed(deadline):
+            self._next_look = deadline_in(_LOOK_SECONDS)
+            if self._lock.holder() == (self._offset, WORD_BYTES):
+                self.on_other_user()
+        return self._calls_alone > _ALONE_CALLS
 
     def _await_turn(self, request: Request, deadline: int) -> None:
         if not request.has_waited:

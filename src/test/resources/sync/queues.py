@@ -18,9 +18,11 @@ from pathlib import Path
 from unittest import mock
 
 from regionfs import Counter, Event, Queue, Word
+from regionfs._calls import FOREVER
 from regionfs._files import Descriptor
 from regionfs._layout import CHUNK_BYTES, ITEM_NUMBERS, LAPS, RECORD_NUMBERS, RING, Head, Layout
 from regionfs._lock import WordLock
+from regionfs._slots import Slots
 from support import IS_LOCAL, PATIENCE, SEED, InDirectory, before_step, main, until
 
 
@@ -62,7 +64,13 @@ class OnQueues(InDirectory):
             finally:
                 asked.set()
 
-        child = self.fork(lambda: (mock.patch.object(WordLock, "request", ask).start(), results.put((name, shared.get()))))
+        def consume() -> None:
+            if isinstance(shared._store, Slots):
+                shared._store._turns.on_other_user()
+            mock.patch.object(WordLock, "request", ask).start()
+            results.put((name, shared.get()))
+
+        child = self.fork(consume)
         self.assertTrue(asked.wait(PATIENCE))
         tasks = Path(f"/proc/{child}/task")
         until(lambda: all(") S " in (task / "stat").read_text() for task in tasks.iterdir()))
@@ -124,6 +132,7 @@ class Both(OnQueues):
         self.assertEqual([consumer.result(PATIENCE) for consumer in consumers], [[b"b", b"c"]] * 2)
 
     def test_a_signal_handler_may_interrupt_any_step(self) -> None:
+        self.addCleanup(signal.signal, signal.SIGUSR1, signal.signal(signal.SIGUSR1, lambda *_: None))
         for here, there in self.kinds(8):
             for step in itertools.count():
                 got: list[bytes] = []
@@ -183,6 +192,28 @@ class InsideFiles(OnQueues):
             shared = Queue(file, 0, 2, 5)
             self.assertEqual(shared.get_many(5), [b"bb", b"c"])
             self.assertRaises(io.UnsupportedOperation, finish_task, shared)
+
+    def test_a_lone_consumer_takes_no_lock_and_a_lone_producer_no_thread(self) -> None:
+        here, there = self.by_descriptor(64)
+        with mock.patch("_thread.start_new_thread", side_effect=AssertionError):
+            for number in range(40):
+                here.put(b"%d" % number)
+        with mock.patch.object(WordLock, "request", side_effect=AssertionError):
+            self.assertEqual([there.get() for _ in range(20)], [b"%d" % number for number in range(20)])
+            with self.there.open("r+b") as file:
+                later = Queue(file, 0, 64, 16)
+                self.assertEqual([later.get() for _ in range(20)], [b"%d" % number for number in range(20, 40)])
+                self.assertRaises(queue.Empty, later.get, timeout=0.01)
+
+    def test_a_lone_consumer_notices_who_has_the_turn(self) -> None:
+        here, there = self.by_descriptor(64)
+        here.put_many([b"x"] * 17)
+        here.get()
+        turn = there._store._turns._lock.request()
+        self.assertTrue(turn.wait(FOREVER))
+        time.sleep(0.1)
+        with mock.patch.object(WordLock, "request", side_effect=InterruptedError):
+            self.assertRaises(InterruptedError, lambda: [here.get() for _ in range(16)])
 
     def test_a_put_times_out_behind_a_stopped_producer(self) -> None:
         here, there = self.by_descriptor(2)
