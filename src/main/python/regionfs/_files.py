@@ -28,6 +28,7 @@ _REFUSALS = (errno.ENOTTY, errno.EINVAL, errno.ENOSYS, errno.EOPNOTSUPP)
 _LONGEST_CALL_NANOS = 1_000_000_000
 # The module fcntl lacks them if Python was built with old headers.
 _OFD_GETLK, _OFD_SETLK, _OFD_SETLKW = 36, 37, 38
+_IN_MOUNT = os.O_DIRECT | os.O_DSYNC
 _FLOCK = struct.Struct("hhqqi4x")
 
 
@@ -189,6 +190,7 @@ class Descriptor(OwnedFile):
 
     Its locks are those of an open file description. They exclude threads too, and end with the process. If the host loses them,
     calls through this descriptor fail with EIO. In a mount it bypasses the page cache, which each call about a word would empty.
+    Its writes are never buffered there, so that the object survives this host.
     """
 
     _all: weakref.WeakValueDictionary[int, Descriptor] = weakref.WeakValueDictionary()
@@ -199,7 +201,7 @@ class Descriptor(OwnedFile):
         """The file has made a call about a word, so it knows whether it is local."""
         while True:
             forks = Descriptor._forks
-            super().__init__(os.open(f"/proc/self/fd/{file.fileno()}", os.O_RDWR | (0 if file.local else os.O_DIRECT)))
+            super().__init__(os.open(f"/proc/self/fd/{file.fileno()}", os.O_RDWR | (0 if file.local else _IN_MOUNT)))
             self._all[id(self)] = self
             if forks == Descriptor._forks:
                 break

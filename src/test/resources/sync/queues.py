@@ -92,6 +92,18 @@ class Both(OnQueues):
             self.assertRaises(ValueError, here.put_many, [b"x"] * 6)
             self.assertRaises(ValueError, here.get_many, 0)
 
+    def test_no_write_in_a_mount_may_be_buffered(self) -> None:
+        flags, pwrite = [], os.pwrite
+
+        def noted(fd: int, data: bytes, offset: int) -> int:
+            flags.append(fcntl.fcntl(fd, fcntl.F_GETFL) & os.O_DSYNC)
+            return pwrite(fd, data, offset)
+
+        with mock.patch("os.pwrite", noted):
+            for _, there in self.kinds(2):
+                there.put(b"item")
+        self.assertEqual(set(flags), {0 if IS_LOCAL else os.O_DSYNC})
+
     def test_waiters_are_served_in_turn_and_the_dead_lose_no_item(self) -> None:
         for here, there in self.kinds(4):
             results = Queue(f"{self.here}r")
