@@ -57,15 +57,18 @@ class Turns:
 
     def serve(self, attempt: Callable[[int, bool], T | Miss], deadline: int) -> T | None:
         """`attempt` gets a deadline, and whether to distrust what it has seen of the queue. Returns None after the deadline."""
-        is_alone = self._is_alone(deadline)
         request, has_missed, last = None, False, with_grace(deadline)
         caller = os.getpid(), threading.get_ident()
         is_nested = caller in self._callers
+        # A call that has begun in time joins the line once, even if its try without a turn has made it late.
+        may_join_late = not is_nested and not has_passed(deadline)
+        has_rivals = not self._is_alone(deadline)
         try:
             self._callers.add(caller)
             while True:
                 is_late = has_passed(deadline)
-                if (has_missed or not is_alone) and not is_late and not is_nested:
+                if (has_rivals and may_join_late) or ((has_rivals or has_missed) and not is_late and not is_nested):
+                    may_join_late = False
                     request = request or self._lock.request()
                     self._await_turn(request, deadline)
                     is_late = has_passed(deadline)
@@ -80,10 +83,11 @@ class Turns:
                 result = attempt(until, is_late or has_missed or self._calls_alone <= _ALONE_CALLS)
                 if not isinstance(result, Miss):
                     return result
-                if is_late and (result is Miss.NOT_READY or has_passed(last)):
+                if is_late and (result is Miss.NOT_READY or (has_passed(last) and not may_join_late)):
                     return None
                 has_missed = True
                 if result is Miss.OVERTAKEN:
+                    has_rivals = True
                     self.on_other_user()
                 elif self._idle and request:
                     left, request = request, None

@@ -227,6 +227,20 @@ class InsideFiles(OnQueues):
         with mock.patch.object(WordLock, "request", side_effect=InterruptedError):
             self.assertRaises(InterruptedError, lambda: [here.get() for _ in range(16)])
 
+    def test_a_slow_consumer_that_is_overtaken_still_gets_a_turn(self) -> None:
+        here, there = self.by_descriptor(2)
+        here.put_many([b"a", b"b"])
+        read, turns = there._store._read, there._store._turns
+
+        def overtaken(number: int, count: int) -> list[bytes]:
+            if number == 0:
+                here.get_nowait()
+                time.sleep(0.5)
+            return read(number, count)
+
+        with mock.patch.object(there._store, "_read", overtaken), mock.patch.object(turns, "_await_turn") as await_turn:
+            self.assertEqual([there.get(timeout=0.5), await_turn.call_count], [b"b", 1])
+
     def test_a_put_times_out_behind_a_stopped_producer(self) -> None:
         here, there = self.by_descriptor(2)
         with self.here.open("r+b") as file:
