@@ -42,6 +42,8 @@ ARRAY_PAGES = (2, 4, 8, 40)
 TICK_SECONDS = 3
 # From this size on, 'streamed' closes its file and begins another.
 STREAM_BYTES = 256 << 10
+# On an overloaded machine, a burst ends early.
+BURST_SECONDS = 1
 # Between the words that 'unheld' stores: those of all hosts are in one page.
 WORD_SPACING = 64
 # How long registers are used, and how long one host has a directory of them for itself.
@@ -626,7 +628,8 @@ def streamed() -> Iterator[None]:
         name, ends = f"{host}/{number}", size > STREAM_BYTES
         pieces = [random.choice((1, 100, PAGE, 20_000)) for _ in range(0 if ends else random.randrange(10, 30))]
         action = random.choice(("sync", "close")) if ends else "burst"
-        begin(action, name, size + sum(pieces))
+        begin(action, name)
+        deadline = time.monotonic() + BURST_SECONDS
         try:
             if fd is None:
                 with contextlib.suppress(FileNotFoundError):
@@ -637,13 +640,14 @@ def streamed() -> Iterator[None]:
                 if os.write(fd, stream_bytes(name, size, piece)) != piece:
                     raise OSError(errno.EMSGSIZE, "short write")
                 size += piece
-                time.sleep(0.004)
+                if time.monotonic() > deadline:
+                    break
             if action == "sync":
                 os.fsync(fd)
             if ends:
                 closing, fd = fd, None
                 os.close(closing)
-            end("done")
+            end("done", size)
         except OSError as error:
             end("unknown", name_of(error))
             if fd is not None:

@@ -48,7 +48,7 @@ class CheckTest {
   @Test
   void aGrowingFileHasEachWriteThatHasReturned() {
     Check check = new StreamCheck();
-    Call burst = call(1, 0, "burst 1/1 500", "DONE");
+    Call burst = call(1, 0, "burst 1/1", "DONE 500");
     Call racing = call(2, 1, "follow", "DONE 1/1 200");
     assertThat(check.findings(List.of(burst, racing), bytes("1/1 500\n"))).isEmpty();
     assertThat(check.findings(List.of(burst), bytes("1/1 200\n"))).hasSize(1);

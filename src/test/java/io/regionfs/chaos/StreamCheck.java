@@ -52,7 +52,8 @@ final class StreamCheck implements Check {
       return;
     }
     writes.stream()
-        .filter(call -> call.isDone() && call.end() < seenAt && call.argument(2) > size)
+        .filter(call ->
+            call.isDone() && call.end() < seenAt && Long.parseLong(call.answer().getFirst()) > size)
         .findFirst()
         .ifPresent(call -> findings.add(reader + " lacks " + call));
   }
