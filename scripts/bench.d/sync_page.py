@@ -12,8 +12,8 @@ def section(figures: Figures) -> list[str]:
         return with_spread(values, f"{way}_us") + ("" if row == "waiters" else f"; {number(values[f'{way}_wall_us'])}")
 
     lines = [
-        [label, costs(row, "regionfs"), f"{instead}: {costs(row, 'files')}" if instead else "", costs(row, "redis"),
-         times(figures[f"sync_{row}"]["redis_ratio"])]
+        [label, costs(row, "regionfs"), f"{instead}: {other}" if (other := costs(row, "files")) else "",
+         costs(row, "redis"), times(figures[f"sync_{row}"]["redis_ratio"])]
         for row, (label, instead) in SYNC.items() if f"sync_{row}" in figures]
     note = (
         "An ordinary user's Python programs run on three hosts. Each cell has the processor time of all processes, "
