@@ -50,7 +50,8 @@ class RepeatedWritesTest extends WorstMoments {
     try (OpenFile open = open(writer.node, file)) {
       writer.write(open, 0, 8, 1, false);
       List<Network.Call> attempts =
-          cluster.network.record(call -> call.request().getHome().hasStore());
+          cluster.network.record(call ->
+              call.request().getHome().hasStore() && call.request().getHome().getCopy() == 0);
       Runnable release = cluster.network.hold(call -> call.request().getHome().getCopy() != 0);
       var write = cluster.runInBackground(() -> writer.write(open, 512 << 10, 8, 2, false));
       cluster.pass(Duration.ofMillis(2700)); // the writer waits for 2 s, and the home for 3 s
