@@ -21,10 +21,10 @@ from threading import BrokenBarrierError
 
 from ._barrier import Barrier
 from ._lock import Lock
-from ._queue import Queue
+from ._queue import BatchError, Queue
 from ._versions import Follower, Version, follow, publish, wait_for_followers
 from ._words import Counter, Event, Word
 
 __all__ = [
-    "Barrier", "BrokenBarrierError", "Counter", "Event", "Follower", "Lock", "Queue", "Version", "Word", "follow", "publish",
-    "wait_for_followers"]
+    "Barrier", "BatchError", "BrokenBarrierError", "Counter", "Event", "Follower", "Lock", "Queue", "Version", "Word", "follow",
+    "publish", "wait_for_followers"]

@@ -22,6 +22,17 @@ T = TypeVar("T")
 _PICKLE_PROTOCOL = 5  # the hosts may have different versions of Python
 
 
+class BatchError(pickle.UnpicklingError):
+    """Queue.get_many() could not unpickle its whole batch. This has the good items, and an error for each bad one."""
+
+    def __init__(self, items: list[Any], errors: list[Exception]) -> None:
+        super().__init__(items, errors)
+        self.items, self.errors = items, errors
+
+    def __str__(self) -> str:
+        return f"{len(self.errors)} of {len(self.items + self.errors)} items cannot be unpickled; the others are in .items"
+
+
 class Queue(Shared, Generic[T]):
     """As multiprocessing.Queue. A killed program blocks nobody: its last put or get has happened completely or not at all.
 
@@ -57,8 +68,6 @@ class Queue(Shared, Generic[T]):
             _slots.Slots(file, slots[0], maxsize, slots[1]) if slots else Records(file, maxsize or MOST_ITEMS))
         self._pickles = slots is None
         self._closed = False
-        # Of items that get_many() could not unpickle.
-        self._failures: list[Exception] = []
 
     @classmethod
     def size(cls, maxsize: int, item_bytes: int = 4096) -> int:
@@ -81,39 +90,32 @@ class Queue(Shared, Generic[T]):
 
     def get(self, block: bool = True, timeout: float | None = None) -> T:
         """Raises queue.Empty if there is no item in time. The item is gone if this program then dies."""
-        return self.get_many(1, block, timeout)[0]
+        return self._load(self._take(1, block, timeout)[0])
 
     def get_many(self, max_items: int, block: bool = True, timeout: float | None = None) -> list[T]:
         """Waits for one item as get() does, and takes up to max_items of those that are there.
 
-        If some of them cannot be unpickled, it returns the others, and the next gets raise these errors.
+        If some of them cannot be unpickled, it raises BatchError, which has the others.
         """
-        self._check_open()
-        self._raise_earlier_failure()
-        items = self._store.get(within("max_items", max_items, 1), deadline_in(timeout if block else 0))
-        if items is None:
-            raise queue.Empty
-        return self._unpickled(items) if self._pickles else cast("list[T]", items)
-
-    def _unpickled(self, items: list[bytes]) -> list[T]:
-        objects, failures = [], []
-        for item in items:
+        objects, errors = [], []
+        for item in self._take(within("max_items", max_items, 1), block, timeout):
             try:
-                objects.append(pickle.loads(item))
-            except Exception as failure:
-                failures.append(failure)
-        self._failures += failures if objects else failures[1:]
-        if not objects:
-            raise failures[0]
+                objects.append(self._load(item))
+            except Exception as error:
+                errors.append(error)
+        if errors:
+            raise BatchError(objects, errors) from errors[0]
         return objects
 
-    def _raise_earlier_failure(self) -> None:
-        if self._failures:
-            try:
-                failure = self._failures.pop(0)
-            except IndexError:  # another thread raises it
-                return
-            raise failure
+    def _take(self, max_items: int, block: bool, timeout: float | None) -> list[bytes]:
+        self._check_open()
+        items = self._store.get(max_items, deadline_in(timeout if block else 0))
+        if items is None:
+            raise queue.Empty
+        return items
+
+    def _load(self, item: bytes) -> T:
+        return cast(T, pickle.loads(item) if self._pickles else item)
 
     @contextmanager
     def task(self, block: bool = True, timeout: float | None = None) -> Iterator[T]:

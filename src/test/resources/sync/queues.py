@@ -17,7 +17,7 @@ from functools import partial
 from pathlib import Path
 from unittest import mock
 
-from regionfs import Counter, Event, Queue, Word
+from regionfs import BatchError, Counter, Event, Queue, Word
 from regionfs._calls import FOREVER
 from regionfs._files import Descriptor
 from regionfs._layout import CHUNK_BYTES, ITEM_NUMBERS, LAPS, RECORD_NUMBERS, RING, Head, Layout
@@ -352,8 +352,10 @@ class ByPath(OnQueues):
 
         here, there = self.by_path(8)
         here.put_many([1, Bad(), 3, Bad(), 5])
-        self.assertEqual(there.get_many(3), [1, 3])
-        self.assertRaisesRegex(ValueError, "no number", there.get)
+        with self.assertRaisesRegex(BatchError, "1 of 3 items") as raised:
+            there.get_many(3)
+        self.assertEqual(raised.exception.items, [1, 3])
+        self.assertEqual([type(error) for error in raised.exception.errors], [ValueError])
         self.assertRaisesRegex(ValueError, "no number", there.get)
         self.assertEqual(drain(there), [5])
 
