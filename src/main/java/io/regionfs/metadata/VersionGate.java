@@ -86,6 +86,12 @@ public final class VersionGate {
     GATE.check(name, version);
   }
 
+  /** Whether {@link #require} would return. */
+  public static boolean allows(String name, int version) {
+    Row row = GATE.rows.get("regionfs." + name);
+    return row == null || row.version <= version;
+  }
+
   /** The latest {@link CommandRevision} by which a cluster of this version may apply commands. */
   public static int revision(int version) {
     return version >= ClusterVersion.LATEST ? CommandRevision.LATEST : PREVIOUS_REVISION;

@@ -9,7 +9,7 @@ import io.regionfs.base.model.RequestProgress.SentChange;
 import io.regionfs.memory.AppendOutcomeQuery;
 import io.regionfs.memory.Region;
 import io.regionfs.memory.WordCall;
-import io.regionfs.metadata.ClusterVersion;
+import io.regionfs.metadata.VersionGate;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
@@ -76,7 +76,8 @@ final class WordChangeAttempts {
   }
 
   private WordCall.Result attempt(Region region, NodeId host, long own) {
-    boolean isPassedOn = regions.metadata().clusterVersion() >= ClusterVersion.LATEST;
+    boolean isPassedOn =
+        VersionGate.allows(VersionGate.REPLICATED_WORDS, regions.metadata().clusterVersion());
     long given = progress.changingWordAt(host, isPassedOn);
     long id = given != 0 ? given : own;
     sent = new SentChange(id, host, regions.environment().nanos(), isPassedOn);
