@@ -7,7 +7,6 @@ import io.regionfs.base.model.LockRanges;
 import io.regionfs.base.restart.LockRecords;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.fs.HeldLocks.Holder;
-import io.regionfs.fs.inodes.OpenInode;
 import io.regionfs.memory.AttemptGuard;
 import io.regionfs.memory.Regions;
 import io.regionfs.metadata.Lock;
@@ -431,11 +430,7 @@ final class FileLocks {
   }
 
   private void closeInterruptibly() {
-    try {
-      lastClose.lockInterruptibly();
-    } catch (InterruptedException e) {
-      throw OpenInode.interrupted(inode, e);
-    }
+    FsException.lockUnlessInterrupted(lastClose, "the file is closed");
     try {
       endAll();
     } finally {

@@ -819,11 +819,7 @@ public final class OpenInode {
   }
 
   private void lockInterruptibly() {
-    try {
-      lock.lockInterruptibly();
-    } catch (InterruptedException e) {
-      throw interrupted(id, e);
-    }
+    FsException.lockUnlessInterrupted(lock, "the file is opened or closed");
   }
 
   public static FsException interrupted(InodeId id, InterruptedException e) {

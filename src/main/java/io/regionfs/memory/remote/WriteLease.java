@@ -260,11 +260,7 @@ final class WriteLease {
   }
 
   private void lockWriting() {
-    try {
-      writing.lockInterruptibly();
-    } catch (InterruptedException e) {
-      throw new FsException(Errno.EINTR, "interrupted while another write is in progress", e);
-    }
+    FsException.lockUnlessInterrupted(writing, "another write is in progress");
   }
 
   /** Frees what this host holds for the copies. To be called after {@link #end}. */

@@ -320,11 +320,7 @@ public final class PrimaryReplica implements ChangeOrder {
 
   /** As {@link #inOrder}, but another host may keep its write lease. */
   <T> T inOrderKeepingLease(Supplier<T> action) {
-    try {
-      order.lockInterruptibly();
-    } catch (InterruptedException e) {
-      throw new FsException(Errno.EINTR, "interrupted while others change region " + inode, e);
-    }
+    FsException.lockUnlessInterrupted(order, "others change the file");
     Thread outer = changer;
     try {
       changer = Thread.currentThread();

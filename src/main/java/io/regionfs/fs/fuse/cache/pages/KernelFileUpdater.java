@@ -397,11 +397,7 @@ public final class KernelFileUpdater {
   }
 
   private void takeTurn() {
-    try {
-      turn.lockInterruptibly();
-    } catch (InterruptedException e) {
-      throw new FsException(Errno.EINTR, "interrupted at the pages of inode " + inode, e);
-    }
+    FsException.lockUnlessInterrupted(turn, "the file's pages are updated");
   }
 
   /** Leaves no outdated page. Returns whether the pages may become current. */
