@@ -1,25 +1,35 @@
 """How the manual writes figures and tables."""
 
 import statistics
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
+from typing import NamedTuple
+
+
+class Headline(NamedTuple):
+    """A line of one of the README's tables."""
+
+    workload: str
+    regionfs: str
+    baseline: str
+    limit: str = ""
 
 
 def number(value: float) -> str:
-    if abs(value) >= 100 or float(value).is_integer():
-        return f"{value:,.0f}"
-    return f"{value:.3g}" if abs(value) >= 1 else f"{value:.2g}"
+    """With three significant digits, or two below 1."""
+    rounded = float(f"{value:.3g}" if abs(value) >= 1 else f"{value:.2g}")
+    return f"{rounded:,.0f}" if abs(rounded) >= 100 else f"{rounded:g}"
+
+
+def gigabytes(megabytes: float) -> str:
+    return number(megabytes / 1000)
 
 
 def times(ratio: float) -> str:
-    return f"{number(ratio)}×"
+    return f"{ratio:.2g}×" if ratio < 10 else f"{ratio:.0f}×"
 
 
-def with_spread(values: Mapping[str, float], key: str) -> str:
-    return number(values[key]) + (f" ({values[f'{key}_spread']:.0%})" if f"{key}_spread" in values else "")
-
-
-def mean_and_worst(ratios: Sequence[float]) -> str:
-    return f"{statistics.geometric_mean(ratios):.1f}× (mean of {len(ratios)}; worst {times(min(ratios))})"
+def mean(ratios: Sequence[float]) -> str:
+    return times(statistics.geometric_mean(ratios))
 
 
 def table(head: Sequence[str], lines: Sequence[Sequence[str]]) -> str:

@@ -19,10 +19,16 @@ short_reads=${disk:?}/short_reads.so
 build_short_reads() { cc -O2 -Wall -shared -fPIC -o "$short_reads" "$here/bench.d/short_reads.c"; }
 
 # The value of LD_PRELOAD for a filesystem. Root's RegionFS raises the kernel's read-ahead, and gets large requests on any kernel.
-preload_for() { case $1 in regionfs | against | tmpfs | c) ;; *) echo "$short_reads" ;; esac; }
+preload_for() { case $1 in regionfs | against | tmpfs) ;; *) echo "$short_reads" ;; esac; }
 
 # mount_of FILESYSTEM HOST
-mount_of() { if [ "$1" = regionfs ]; then "$here/cluster" mount-dir "$2"; else echo "$data/$1-$2"; fi; }
+mount_of() {
+  case $1 in
+    regionfs) "$here/cluster" mount-dir "$2" ;;
+    tmpfs) echo "$data/tmpfs" ;;
+    *) echo "$data/$1-$2" ;;
+  esac
+}
 
 install_glusterfs() {
   need_packages glusterd:glusterfs-server

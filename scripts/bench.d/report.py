@@ -14,7 +14,7 @@ import jobs_report
 import sync_report
 import training_report
 import transfer_report
-from rows import DELAYS, MEMORY, PEERS, SCALING, SCALING_HOSTS, USES, WITHOUT_TARGET, WORKLOADS, memory_row
+from rows import DELAYS, MEMORY, PEERS, USES, WITHOUT_TARGET, WORKLOADS, memory_row
 
 out, rounds, election, target = sys.argv[1], int(sys.argv[2]), float(sys.argv[3]), sys.argv[4]
 figures = {}
@@ -124,18 +124,6 @@ def origin():
         "hits": in_loop("hits"), "misses": in_loop("misses")}
 
 
-def samples() -> None:
-    def cost(row: str, side: str, key: str) -> float:
-        return median_of(lambda r: loaded(f"samples.{row}.{side}.{r}")[key])
-
-    part, most = ("samples", 2.0) if Path(path("samples.done")).read_text().strip() == "c1" else ("samples_c2", 1.5)
-    sides = {"regionfs": "", "c": "c_"} | ({"against": "against_"} if there("samples.cache.against.1") else {})
-    for row in (name + kind for kind in ("", "_323k") for name in ("cache", "again", "sealed")):
-        figures[f"{part}_{row}"] = {
-            "ratio": cost(row, "regionfs", "us") / cost(row, "c", "us"), "at_most": most,
-            **{prefix + key: cost(row, side, key) for key in ("us", "processor_us") for side, prefix in sides.items()}}
-
-
 def bucket() -> None:
     for row, files, reader, least in (
             ("large_first", "large.30", "regionfs", 1.0), ("large_second", "large.30", "second", 5),
@@ -156,18 +144,9 @@ def shards() -> None:
 
 
 def scaling() -> None:
-    def seconds(use: str, count: int, way: str) -> float:
-        unit, scale = ("s", 1) if way in ("publish", "gloo") else ("us", 1e6)
-        return median_of(lambda r: loaded(f"scaling.{use}.{count}.{way}.{r}")[unit] / scale)
-
-    for use, ours in zip(SCALING, ("publish", "regionfs")):
-        for count in SCALING_HOSTS if there(f"scaling.{use}.1.instead.1") else ():
-            own, other = seconds(use, count, ours), seconds(use, count, "instead")
-            figures[f"scaling_{use}_{count}"] = {"ratio": other / own, "s": own, "instead_s": other}
-    times = {f"{way}_{count}_s": seconds("weights", count, way)
-             for way in ("publish", "gloo") if there(f"scaling.weights.8.{way}.1") for count in (1, 8)}
-    if times:
-        figures["scaling_broadcast"] = {"ratio": times["publish_8_s"] / times["publish_1_s"], "at_most": 1.5, **times}
+    times = {f"{way}_{count}_s": median_of(lambda r: loaded(f"scaling.{way}.{count}.{r}")["s"])
+             for way in ("publish", "gloo") if there(f"scaling.{way}.8.1") for count in (1, 8)}
+    figures["scaling_broadcast"] = {"ratio": times["publish_8_s"] / times["publish_1_s"], "at_most": 1.5, **times}
 
 
 def persist() -> None:
@@ -286,10 +265,6 @@ def uses(flow: str) -> None:
         own = costs(ours, "regionfs")
         figures[f"uses_{flow}_{who}"] = {
             "ratio": beside["tmpfs_s"] / own["regionfs_s"], **({"at_least": least} if flow == "weights" else {}), **own, **beside}
-        if flow == "checkpoint_write" and who != "root":
-            in_c = costs("c", "c")["c_s"]
-            figures[f"uses_{flow}_{who}_beside_c"] = {
-                "ratio": in_c / own["regionfs_s"], "at_least": 0.9, "regionfs_s": own["regionfs_s"], "c_s": in_c}
 
 
 def evict(limit):
@@ -665,8 +640,6 @@ if os.path.exists(path("persist.done")):
     persist()
 if os.path.exists(path("objects.done")):
     objects()
-if there("samples.done"):
-    samples()
 if there("arrays"):
     arrays()
 for microseconds in DELAYS:

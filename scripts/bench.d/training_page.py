@@ -1,80 +1,44 @@
-"""The manual's tables and picture of 'scripts/bench training'."""
+"""The manual's table and picture of 'scripts/bench training', and its lines of the README."""
 
 import chart
-from page_text import number, table, times
-from rows import TRAINING_DISK_WAYS, TRAINING_INPUTS, TRAINING_LINKS, TRAINING_WAYS, Figures
+from page_text import Headline, number, table
+from rows import TRAINING_LINKS, TRAINING_WAYS, Figures
 
-CASE = ("Dataset", "Server's link")
 COSTS = {
-    "s": "Whole job, s", "first_step_s": "To the first step", "first_epoch_s": "First epoch", "later_epoch_s": "A later epoch",
-    "saving_s": "Stalls for saving", "end_s": "End", "sent_MiB": "From the server, MiB"}
+    "s": "Whole job, s", "first_step_s": "To the first step, s", "first_epoch_s": "First epoch, s",
+    "later_epoch_s": "A later epoch, s", "saving_s": "Stalls for saving, s", "sent_MiB": "Sent by the server, MiB"}
 # With the page cache of each host, the direct way takes the inputs from the server three times in four epochs.
 MOST_DIRECT_TRANSFERS = 3.1
 
 
-def has_lost_pages(figures: Figures, case: str) -> bool:
-    """Whether the direct way was slowed by a machine that drops idle pages. That matters where the link is the limit."""
-    return case.endswith("_50") and figures[f"training_{case}_direct"].get("sent_ratio", 0) > MOST_DIRECT_TRANSFERS
-
-
-def speed_ups(figures: Figures) -> str:
-    def ratio(case: str, way: str, cost: str = "s") -> str:
-        return times(round(figures[f"training_{case}_{way}"][cost] / figures[f"training_{case}_regionfs"][cost], 2))
-
-    cases = {f"{inputs}_{link}": [inputs, rate] for inputs in TRAINING_INPUTS for link, rate in TRAINING_LINKS.items()}
-    if "training_disk_50" in figures:
-        cases["disk_50"] = ["five times the lent memory, with a disk cache", "50 Mbit/s"]
-    return table([*CASE, "Speed vs. direct", "Speed vs. staged", "A later epoch's speed vs. direct", "Bytes read"], [
-        [*labels, ratio(case, "direct") + (" †" if has_lost_pages(figures, case) else ""), ratio(case, "staged"),
-         ratio(case, "direct", "later_epoch_s"), times(round(figures[f"training_{case}_reads"]["ratio"], 2))]
-        for case, labels in cases.items()])
-
-
-def costs(figures: Figures) -> str:
-    return table([*CASE, "Way", *COSTS.values()], [
-        [inputs, rate, way, *(number(round(figures[f"training_{inputs}_{link}_{way}"][cost], 1)) for cost in COSTS)]
-        for inputs in TRAINING_INPUTS for link, rate in TRAINING_LINKS.items() for way in TRAINING_WAYS])
-
-
-def with_disks(figures: Figures) -> list[str]:
-    if "training_disk_50" not in figures:
-        return []
-    mark = " †" if has_lost_pages(figures, "disk_50") else ""
-    cache = "[a disk cache](../caching-reference.md#the-disk-cache)"
-    note = f"With {cache}, a dataset of five times the lent memory, and a link of 50 Mbit/s{mark}:"
-    return [note, table(["Way", *COSTS.values()], [
-        [way.replace("_", ", "), *(number(round(figures[f"training_disk_50_{way}"][cost], 1)) for cost in COSTS)]
-        for way in TRAINING_DISK_WAYS])]
+def lost_pages(figures: Figures) -> list[str]:
+    """A machine that drops idle pages slows the direct way where the link is the limit."""
+    transfers = figures["training_small_50_direct"]["sent_ratio"]
+    return [] if transfers <= MOST_DIRECT_TRANSFERS else [
+        "The measuring machine drops idle pages from its page cache. At 50 Mbit/s, the direct job therefore fetched its inputs "
+        f"{transfers:.1f} times instead of 3 times, which favours RegionFS."]
 
 
 def section(figures: Figures) -> list[str]:
     note = (
-        "[The example job](examples/training) resumes on four hosts and trains for four epochs. It is compared with a job that "
-        "works *directly* on the file server, and with one whose files are *staged* into `/dev/shm` or onto local disks. Each "
-        "figure is from [one run](contributing/benchmarks.md#the-training-benchmark). *Bytes read* compares what the server has "
-        "sent to RegionFS with the size of the job's inputs and checkpoint. A † marks a case whose direct job has lost cached "
-        "pages, which favours RegionFS.")
-    return ["## A training job", note, speed_ups(figures)]
+        "[The example job](examples/training) resumes on four hosts, and trains for four epochs over 239 MiB of inputs on a "
+        "MooseFS server. The job is small, so the server's link is limited to imitate a busy server. "
+        "Each row is [one run](contributing/benchmarks.md#the-training-benchmark).")
+    return ["## A training job", note, table(["Server's link", "The job runs", *COSTS.values()], [
+        [rate, label, *(number(figures[f"training_small_{link}_{way}"][cost]) for cost in COSTS)]
+        for link, rate in TRAINING_LINKS.items() for way, label in TRAINING_WAYS.items()]), *lost_pages(figures)]
 
 
-def details(figures: Figures) -> list[str]:
-    return ["## The phases of a training job", costs(figures), *with_disks(figures)]
-
-
-def loss(figures: Figures) -> list[str]:
-    """A line of the README's table."""
-    ratios = "; ".join(times(round(figures[f"training_{inputs}_unlimited"]["ratio"], 2)) for inputs in TRAINING_INPUTS)
-    return ["A training job with a fast server: small and large dataset", "the same job directly on the server", ratios]
+def fast_server_line(figures: Figures) -> Headline:
+    ours, direct = (number(figures[f"training_small_unlimited_{way}"]["s"]) for way in ("regionfs", "direct"))
+    return Headline("A short training job whose file server keeps up", f"{ours} s", f"directly on the server: {direct} s")
 
 
 def picture(figures: Figures) -> str:
-    def jobs(case: str) -> list[chart.Duration]:
-        ways = {label: figures[f"training_{case}_{way}"] for way, label in TRAINING_WAYS.items()}
+    def jobs(link: str) -> list[chart.Duration]:
+        ways = {label: figures[f"training_small_{link}_{way}"] for way, label in TRAINING_WAYS.items()}
         return [chart.Duration(label, way["s"], way["first_step_s"]) for label, way in ways.items()]
 
-    return chart.draw_durations({
-        title: {
-            f"server's link: {rate}": jobs(f"{inputs}_{link}")
-            for link, rate in TRAINING_LINKS.items() if not has_lost_pages(figures, f"{inputs}_{link}")}
-        for inputs, title in TRAINING_INPUTS.items()},
+    return chart.draw_durations(
+        {f"Server's link: {rate}": jobs(link) for link, rate in TRAINING_LINKS.items()},
         "From submission to the last durable checkpoint, for four epochs on four hosts. The pale part ends with the first step.")

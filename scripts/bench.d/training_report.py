@@ -7,15 +7,6 @@ from pathlib import Path
 from rows import TRAINING_CASES, TRAINING_DISK_WAYS, TRAINING_WAYS
 
 
-def processor_seconds(log: str) -> dict[str, float]:
-    """Of each kind of process, from the submission to the first step."""
-    used: dict[str, float] = {}
-    for moment, kind, seconds in re.findall(r"^0 processor (before|after) (\w+) ([\d.]+)", log, re.MULTILINE):
-        key = f"start_processor_{kind}_s"
-        used[key] = used.get(key, 0) + (float(seconds) if moment == "after" else -float(seconds))
-    return used
-
-
 def costs(log: str) -> dict[str, float]:
     def lines(pattern: str) -> list[list[float]]:
         return [[float(group) for group in found.groups()] for found in re.finditer(rf"^([\d.]+) {pattern}", log, re.MULTILINE)]
@@ -28,7 +19,7 @@ def costs(log: str) -> dict[str, float]:
     return {
         "s": end - start, "first_step_s": first - start, "first_epoch_s": epochs[0], "later_epoch_s": statistics.mean(epochs[1:]),
         "saving_s": sum(stall for _, stall in saves), "end_s": end - saves[-1][0], "sent_MiB": sent / (1 << 20),
-        "sent_ratio": sent / inputs, **processor_seconds(log)}
+        "sent_ratio": sent / inputs}
 
 
 def with_disks(directory: Path) -> dict[str, dict[str, float]]:

@@ -1,88 +1,75 @@
-"""The manual's tables and the README's lines of 'scripts/bench latency', 'untuned', 'round-trips' and 'ceilings'."""
+"""The manual's tables and the README's lines of 'scripts/bench latency', 'writes' and 'io500'."""
 
-from collections.abc import Callable
-from typing import Any
+from page_text import Headline, gigabytes, mean, number, table
+from rows import DELAYS, LATENCY, Figures
 
-from page_text import mean_and_worst, number, table, times, with_spread
-from rows import CEILINGS, DELAYS, LATENCY, ROUND_TRIPS, UNTUNED, UNTUNED_KINDS, Figures
+WRITES = {
+    "sequence_4k": "a new file, in writes of 4 KiB",
+    "sequence_128k": "a new file, in writes of 128 KiB",
+    "sequence_1m": "a new file, in writes of 1 MiB",
+    "overwrite": "an existing file, in writes of 128 KiB",
+    "spill": "a local file that outgrows its host's memory",
+    "replicas": "a file with two replicas and `user.regionfs.writebehind`",
+    "replicas_in_sync": "a file with two replicas, where each write waits for both",
+    "random_4k": "random writes of 4 KiB",
+    "append": "appends of 40 bytes"}
+SMALL_WRITE_BYTES = {"random_4k": 4096, "append": 40}
 
-# The rows of these parts are in no other table.
-PREFIXES = ("latency_", "untuned_", "round_trips_", "ceilings_")
+IO500 = {
+    "ior_easy": ("ior-easy, a file per rank", ("write", "read")),
+    "ior_hard": ("ior-hard, small records in one file", ("write", "read")),
+    "mdtest_easy": ("mdtest-easy, a directory per rank", ("create", "stat", "remove")),
+    "mdtest_hard": ("mdtest-hard, one directory", ("create", "stat", "read", "remove"))}
+IO500_DELAYS = (0, 200)
 
 
-def compared(values: dict[str, Any], unit: str) -> list[str]:
-    return [with_spread(values, f"regionfs_{unit}"), with_spread(values, f"moosefs_{unit}")]
-
-
-def speed_ups(figures: Figures, labels: dict[str, str], names: Callable[[str], list[str]]) -> list[list[str]]:
-    """A line for each program that has been measured, with a column for each of its names."""
-    lines = [
-        [label, *(times(figures[name]["ratio"]) if name in figures else "" for name in names(program))]
-        for program, label in labels.items()]
-    return [line for line in lines if any(line[1:])]
-
-
-def latency(figures: Figures) -> list[str]:
-    lines = speed_ups(figures, LATENCY, lambda row: [f"latency_{row}_{delay}us" for delay in DELAYS])
+def throughput(figures: Figures) -> list[str]:
+    ways = {"regionfs": "RegionFS", "moosefs": "MooseFS", "link": "The link", "tmpfs": "`/dev/shm`"}
     note = (
-        "An ordinary user of Linux 6.8 reads and writes another host's file in sequence, with a cold cache. "
-        "The baseline is MooseFS. "
-        "The [latency](contributing/benchmarks.md#latency-and-older-kernels) is added to each round trip.")
-    head = ["Program", *(f"{delay} µs" for delay in DELAYS)]
-    return ["## Transfers with latency", note, table(head, lines)] if lines else []
+        "One program reads or overwrites another host's file of 512 MiB in sequence, with a cold cache. The figures are GB/s, "
+        "and those of the writes include an `fsync`. The latency is added to each round trip. *The link* is one TCP connection "
+        "of iperf3, which stores nothing.")
+    return ["## Reading and writing another host's file", note, table(["Calls", "Latency", *ways.values()], [
+        [label, f"{delay} µs", *(gigabytes(figures[f"latency_{row}_{delay}us"][f"{way}_MB_per_s"]) for way in ways)]
+        for row, label in LATENCY.items() for delay in DELAYS])]
 
 
-def latency_details(figures: Figures) -> list[str]:
-    lines = [
-        [label, f"{delay} µs", *compared(figures[name], "MB_per_s")]
-        for row, label in LATENCY.items() for delay in DELAYS if (name := f"latency_{row}_{delay}us") in figures]
-    head = ["Program", "Latency", "RegionFS, MB/s", "MooseFS, MB/s"]
-    return ["## Transfers with latency", table(head, lines)] if lines else []
+def writes(figures: Figures) -> list[str]:
+    def rate(row: str, way: str) -> str:
+        megabytes = figures[f"writes_{row}_100us"][f"{way}_MB_per_s"]
+        if row in SMALL_WRITE_BYTES:
+            return f"{number(megabytes * 1e6 / SMALL_WRITE_BYTES[row])} writes/s"
+        return f"{gigabytes(megabytes)} GB/s"
+
+    note = "Other ways to write, with 100 µs of latency. The time includes `open` and `close`."
+    return [note, table(["A program writes", "RegionFS", "MooseFS"], [
+        [label, rate(row, "regionfs"), rate(row, "moosefs")] for row, label in WRITES.items()])]
 
 
-def untuned(figures: Figures) -> list[str]:
-    lines = speed_ups(figures, UNTUNED, lambda program: [f"untuned_{program}_{kind}" for kind in UNTUNED_KINDS])
-    note = "The same user's programs read another host's files for the first time, with their defaults and 100 µs of latency."
-    head = ["Program", *(f"Files: {files}" for files in UNTUNED_KINDS.values())]
-    return ["## Common programs with latency", note, table(head, lines)] if lines else []
+def io500_rate(figures: Figures, row: str, phase: str, way: str, delay: int) -> str:
+    values = figures[f"io500_4_{row}_{phase}_{delay}us"]
+    return gigabytes(values[f"{way}_MB_per_s"]) if row.startswith("ior") else number(values[f"{way}_per_s"])
 
 
-def untuned_details(figures: Figures) -> list[str]:
-    lines = [
-        [label, files, *compared(figures[name], "s"), number(figures[name]["tmpfs_s"])]
-        for program, label in UNTUNED.items() for kind, files in UNTUNED_KINDS.items()
-        if (name := f"untuned_{program}_{kind}") in figures]
-    head = ["Program", "Files", "RegionFS, s", "MooseFS, s", "`/dev/shm`, s"]
-    return ["## Common programs with latency", table(head, lines)] if lines else []
-
-
-def round_trips(figures: Figures) -> list[str]:
-    lines = [
-        [label, number(figures[name]["p50_us"]), number(figures[name]["small_host_p50_us"]), times(figures[name]["ratio"])]
-        for row, label in ROUND_TRIPS.items() if (name := f"round_trips_{row}") in figures]
-    note = "The median time of one request with `O_DIRECT` and 500 µs of latency. One more round trip would add at least 500 µs."
-    head = ["Request", "Sized for 64 CPUs, µs", "Sized for two, µs", "Ratio"]
-    return ["## Requests of a large host", note, table(head, lines)] if lines else []
-
-
-def ceilings(figures: Figures) -> list[str]:
-    lines = [
-        [ceiling.label, with_spread(figures[name], ceiling.unit), "MB/s" if ceiling.unit == "MB_per_s" else "files/s",
-         f"`{figures[name]['thread']}`", f"{figures[name]['thread_share']:.0%}"]
-        for row, ceiling in CEILINGS.items() if (name := f"ceilings_{row}") in figures]
+def io500(figures: Figures) -> list[str]:
+    phases = [(row, label, phase) for row, (label, phases) in IO500.items() for phase in phases]
+    ratios = [figures[f"io500_4_{row}_{phase}_{delay}us"]["ratio"] for row, _, phase in phases for delay in IO500_DELAYS]
     note = (
-        "**These are upper bounds, not rates that were reached.** They are [computed](#the-ceilings) from the CPU time of "
-        "the busiest thread whose work no other can take, on daemons that are sized for 64 CPUs.")
-    head = ["Flow", "Bound", "Unit", "Thread", "Its share of RegionFS's CPU time"]
-    return ["## Ceilings of a large host", note, table(head, lines)] if lines else []
+        "**This is not an IO500 result.** Our own program [imitates the system calls of ior and mdtest]"
+        "(contributing/benchmarks.md#the-patterns-of-io500), with one rank on each of four hosts and small, fixed amounts. "
+        f"The figures are for all ranks together. In the geometric mean, RegionFS has {mean(ratios)} the speed of MooseFS.")
+    columns = [*((way, delay) for delay in IO500_DELAYS for way in ("regionfs", "moosefs")), ("tmpfs", 0)]
+    head = ["Pattern", "Phase", "RegionFS", "MooseFS", "RegionFS, 200 µs", "MooseFS, 200 µs", "`/dev/shm`"]
+    return ["## The access patterns of IO500", note, table(head, [
+        [label, f"{phase}, {'GB/s' if row.startswith('ior') else 'files/s'}",
+         *(io500_rate(figures, row, phase, *column) for column in columns)] for row, label, phase in phases])]
 
 
-def headlines(figures: Figures) -> list[list[str]]:
-    lines = []
-    for title, rows in ("Read", ("read_4k", "read_1m", "scan")), ("Write", ("write_128k", "write_1m")):
-        delays = [delay for delay in DELAYS if f"latency_{rows[0]}_{delay}us" in figures]
-        ratios = [figures[f"latency_{row}_{delay}us"]["ratio"] for row in rows for delay in delays]
-        if ratios:
-            label = f"{title} another host's file in sequence, with {', '.join(map(str, delays))} µs of latency"
-            lines.append([label, "MooseFS", mean_and_worst(ratios)])
-    return lines
+def transfer_line(figures: Figures, workload: str, row: str) -> Headline:
+    ours, peer, link = (gigabytes(figures[f"latency_{row}_100us"][f"{way}_MB_per_s"]) for way in ("regionfs", "moosefs", "link"))
+    return Headline(f"{workload}, with 100 µs of latency", f"{ours} GB/s", f"MooseFS: {peer} GB/s", f"the link: {link} GB/s")
+
+
+def files_line(figures: Figures, workload: str, row: str, phase: str) -> Headline:
+    ours, peer, limit = (f"{io500_rate(figures, row, phase, way, 0)} files/s" for way in ("regionfs", "moosefs", "tmpfs"))
+    return Headline(workload, ours, f"MooseFS: {peer}", f"`/dev/shm`: {limit}")

@@ -1,4 +1,4 @@
-"""The rows of 'scripts/bench latency', 'writes', 'io500', 'untuned', 'round-trips' and 'ceilings', for report.py."""
+"""The rows of 'scripts/bench latency', 'writes', 'io500' and 'untuned', for report.py."""
 
 import json
 from collections.abc import Callable
@@ -6,7 +6,7 @@ from pathlib import Path
 from statistics import geometric_mean
 from typing import Any
 
-from rows import CEILINGS, DELAYS, LATENCY, ROUND_TRIPS, UNTUNED, UNTUNED_KINDS, Figures
+from rows import DELAYS, LATENCY, UNTUNED, UNTUNED_KINDS, Figures
 
 # The median of what a function makes of each round's number.
 MedianOf = Callable[[Callable[[int], float]], float]
@@ -107,23 +107,6 @@ def untuned(results: Path, median_of: MedianOf) -> Figures:
     return figures
 
 
-def round_trips(out: Path) -> Figures:
-    figures = {}
-    for row in ROUND_TRIPS:
-        measured = json.loads((out / f"round_trips.{row}").read_text())
-        large, small = measured["p50_us"], measured["baseline_p50_us"]
-        figures[f"round_trips_{row}"] = {"ratio": large / small, "at_most": 1.2, "p50_us": large, "small_host_p50_us": small}
-    return figures
-
-
-def ceiling(row: str, rounds: list[dict[str, Any]], median_of: MedianOf) -> dict[str, Any]:
-    middle = sorted(rounds, key=lambda one: float(one["rate"]))[len(rounds) // 2]
-    unit, target = CEILINGS[row].unit, CEILINGS[row].at_least
-    return {
-        unit: median_of(lambda number: float(rounds[number - 1]["rate"])), **({"at_least": target} if target else {}),
-        "thread": middle["thread"], "thread_share": middle["share"]}
-
-
 def report(out: Path, median_of: MedianOf) -> Figures:
     figures: Figures = {}
     if (out / "latency/done").exists():
@@ -134,9 +117,4 @@ def report(out: Path, median_of: MedianOf) -> Figures:
         figures |= io500(done.parent, median_of)
     if (out / "untuned/done").exists():
         figures |= untuned(out / "untuned", median_of)
-    if (out / "round_trips.done").exists():
-        figures |= round_trips(out)
-    if (out / "ceilings").exists():
-        for row, rounds in json.loads((out / "ceilings").read_text()).items():
-            figures[f"ceilings_{row}"] = ceiling(row, rounds, median_of)
     return figures

@@ -1,10 +1,8 @@
 # For the parts 'uses' and 'scaling' of scripts/bench: sends weights by weights.py. Sourced after lib.sh.
 # shellcheck shell=bash
-: "${here:?}" "${torch?}" "${rows:?}" # from the part, and from scripts/bench
+: "${here:?}" "${torch?}" # from the part, and from scripts/bench
 # shellcheck source=scripts/test.d/frameworks.sh
 . "$here/test.d/frameworks.sh"
-
-wants() { [[ " $rows " == *" $1 "* ]]; }
 
 # Sets $torch to a prefix with PyTorch, or leaves it at none.
 find_torch() {
