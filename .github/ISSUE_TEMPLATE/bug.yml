@@ -33,5 +33,5 @@ body:
     id: log
     attributes:
       label: Log
-      description: The node's log around that time. docs/monitoring.md says where it is.
+      description: The daemon's log around that time. docs/monitoring.md says where it is.
       render: text

@@ -37,7 +37,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value }} files have fewer copies than asked for"
+          summary: "{{ $value }} files have fewer replicas than asked for"
           description: "Stop no host now. If the number does not fall, start the hosts that are down, or lend more memory."
 
       - alert: RegionFSMetadataUnreachable
@@ -55,7 +55,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "the replica at {{ $labels.instance }} has trouble"
+          summary: "the replica at {{ $labels.instance }} has a problem"
           description: "'regionfs meta status' says what it is. Often the disk of its state directory is full."
 
       - alert: RegionFSMemoryNearlyFull
@@ -101,5 +101,5 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "'regionfs status' shows trouble"
+          summary: "'regionfs status' shows a problem"
           description: "Run 'regionfs status' on any host: it says what is wrong and what to do."

@@ -5,14 +5,18 @@
  *   uint64_t ticket;
  *   if (regionfs_add(fd, 0, 1, &ticket) < 0) errx(1, "%s", regionfs_strerror(fd, errno));
  *
- * A word is named by a descriptor and an offset, which is a multiple of 8 within the file: set the file's size first.
- * The calls are atomic across hosts, also with those of Python, the shell and Java. Never store into a word through a mapping.
- * Each call is an acquire for this host's mappings of the file, and each change is also a release. So whoever sees a change of a
- * word also sees what its author has stored into that file before. If such stores are lost, for example in a full cluster, reads
- * of the file fail, and changes fail with the stores' error and are not made. To repair the file, call msync(), which fails once, store
- * the data again, and repeat the change. Each other writing process's next change then still fails once, and it has to store again too.
+ * A word is an aligned 64-bit integer in a file. It is named by a descriptor and an offset, which is a multiple of 8 within the
+ * file: set the file's size first. The calls are atomic across hosts, also with those of Python, the shell and Java. Never write to
+ * a word through a mapping.
  *
- * The functions return -1 and set errno if they fail. They are thread-safe, and go on after a signal's handler has returned.
+ * Each call is an acquire for this host's mappings of the file, and each change is also a release. So a process that sees a change
+ * of a word also sees what the changing process wrote to that file before.
+ *
+ * Writes through a mapping can be lost, for example in a full cluster. Reads of the file then fail, and changes of its words fail
+ * with the error of the lost writes and are not made. To repair the file, call msync(), which fails once, write the data again, and
+ * repeat the change. The next change by each other writing process still fails once, and that process has to write its data again too.
+ *
+ * The functions return -1 and set errno if they fail. They are thread-safe, and continue after a signal handler has returned.
  * To end a wait at a signal, use the ioctl itself. Each pointer to a result may be NULL.
  */
 #ifndef REGIONFS_H
@@ -29,9 +33,9 @@
 /* What a call does to its word. Words have 8 bytes in the host's order, and compare as unsigned. */
 enum regionfs_operation {
   REGIONFS_LOAD = 1,
-  REGIONFS_SWAP = 2,             /* stores `value` */
+  REGIONFS_SWAP = 2,             /* sets the word to `value` */
   REGIONFS_ADD = 3,              /* adds `value`, modulo 2^64 */
-  REGIONFS_COMPARE_AND_SWAP = 4, /* stores `value` if the word equals `operand` */
+  REGIONFS_COMPARE_AND_SWAP = 4, /* sets the word to `value` if it equals `operand` */
   REGIONFS_WAIT_CHANGE = 5,      /* waits until the word differs from `operand` */
   REGIONFS_WAIT_AT_LEAST = 6,    /* waits until the word is at least `operand` */
   REGIONFS_ADD_AND_WAIT = 7      /* adds `value`, then waits until the word is at least `operand` */
@@ -193,14 +197,14 @@ static inline int regionfs_add(int fd, uint64_t offset, uint64_t value, uint64_t
   return regionfs_change_(fd, regionfs_call_(REGIONFS_ADD, offset, value, 0, 0), old);
 }
 
-/* Returns 0 whether or not it has stored `value`. It has if *old equals `expected`. */
+/* Returns 0 whether or not it has set the word to `value`. It has done so if *old equals `expected`. */
 static inline int regionfs_compare_and_swap(int fd, uint64_t offset, uint64_t expected, uint64_t value, uint64_t *old) {
   return regionfs_change_(fd, regionfs_call_(REGIONFS_COMPARE_AND_SWAP, offset, value, expected, 0), old);
 }
 
 /*
  * Sleeps until the word differs from `known`. The deadline is from regionfs_deadline(), or REGIONFS_FOREVER. After it, the wait fails
- * with ETIMEDOUT. A wait can miss a value that the word has only briefly, so let words grow.
+ * with ETIMEDOUT. A wait can miss a value that the word has only briefly, so use values that only increase.
  */
 static inline int regionfs_wait_change(int fd, uint64_t offset, uint64_t known, int64_t deadline, uint64_t *current) {
   return regionfs_look_(fd, regionfs_call_(REGIONFS_WAIT_CHANGE, offset, 0, known, deadline), current);
@@ -257,8 +261,8 @@ static inline int regionfs_break_before_(int fd, uint64_t offset, int parties, u
 }
 
 /*
- * Waits until `parties` callers have arrived, and returns this one's index from 0 to parties - 1. Afterwards each sees what all have
- * stored into this file before. The barrier is then ready for the next round.
+ * Waits until `parties` callers have arrived, and returns this one's index from 0 to parties - 1. Afterwards each party sees what all
+ * parties wrote to this file before. The barrier is then ready for the next round.
  *
  * At its deadline, a caller breaks the barrier and fails with ETIMEDOUT. The others, and all who come later, fail with ECANCELED.
  * All parties of a round pass, or none does. A party that dies before its round is complete breaks the barrier, even by SIGKILL.

@@ -20,7 +20,7 @@ spec:
           expr: max(regionfs_trouble) > 0
           for: 5m
           labels: {severity: warning}
-          annotations: {summary: "RegionFS has trouble: 'regionfs status' names cause and remedy"}
+          annotations: {summary: "RegionFS has a problem: 'regionfs status' names the cause and the fix"}
         - alert: RegionFSLostFiles
           expr: max(regionfs_hurt_files{state="lost"}) > 0
           labels: {severity: critical}

@@ -8,8 +8,8 @@ Each object lives in a file, which the first program creates. The file is in a R
 programs of one machine. Threads, forked children and signal handlers may use an object, and pickle sends it to other processes.
 
 Word, Barrier, Event and Queue can also live inside a file of your own: give a descriptor or a file object, which you keep open,
-and an offset that is a multiple of 8. Set the file's size first. Zeros are the initial state. Never store into an object's bytes
-through a mapping. Whoever sees a change of an object also sees what its author has stored into that file before.
+and an offset that is a multiple of 8. Set the file's size first. Zeros are the initial state. Never write to an object's bytes
+through a mapping. A process that sees an update of an object also sees what the updating process wrote to that file before.
 
 publish() makes a directory appear whole, such as new weights, and follow() waits for each such version.
 

@@ -66,7 +66,7 @@ class Barrier(Shared):
     def wait(self, timeout: float | None = None) -> int:
         """Waits until all parties have arrived, and returns this one's index from 0 to parties - 1.
 
-        Afterwards each party sees what all have stored into this file before. All parties of a round pass, or all get
+        Afterwards each party sees what all parties wrote to this file before. All parties of a round pass, or all get
         BrokenBarrierError. A timeout breaks the barrier for all, and so does an exception such as KeyboardInterrupt.
         """
         deadline = deadline_in(timeout)

@@ -24,9 +24,9 @@ class _InWord(Shared):
 
 
 class Word(_InWord):
-    """An unsigned number of 8 bytes. Its operations are atomic across hosts, also with those of C, the shell and Java.
+    """An unsigned 64-bit integer in a file. Its operations are atomic across hosts, also with those of C, the shell and Java.
 
-    A wait can miss a value that the word has only briefly, so let words grow.
+    A wait can miss a value that the word has only briefly, so use values that only increase.
     """
 
     def __init__(self, fd: int | HasFileno, offset: int) -> None:
@@ -36,7 +36,7 @@ class Word(_InWord):
         return self._file.load(self._offset)
 
     def swap(self, v: int) -> int:
-        """Stores v, and returns the old value."""
+        """Sets the word to v, and returns the old value."""
         return self._file.swap(self._offset, within("v", v))
 
     def add(self, n: int = 1) -> int:
@@ -44,7 +44,7 @@ class Word(_InWord):
         return self._file.perform(ADD, self._offset, within("n", n, 1 - WORD_VALUES) % WORD_VALUES).old
 
     def compare_and_swap(self, old: int, new: int) -> int:
-        """Stores new if the word equals old. Returns the value that it has found, which is old if it has stored."""
+        """Sets the word to new if it equals old. Returns the previous value, which equals old if the word was set."""
         return self._file.compare_and_swap(self._offset, within("old", old), within("new", new))
 
     def wait_change(self, known: int, timeout: float | None = None) -> int:

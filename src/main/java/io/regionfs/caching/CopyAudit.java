@@ -333,7 +333,7 @@ final class CopyAudit implements AutoCloseable {
       environment.await(
           FetchPool.forEach(copies, copy -> logged(() -> task.accept(copy)), workers));
     } catch (InterruptedException | RejectedExecutionException e) {
-      throw new FsException(Errno.EINTR, "this node is leaving", e);
+      throw new FsException(Errno.EINTR, "this host is leaving", e);
     }
   }
 

@@ -261,7 +261,7 @@ final class Fetch {
 
   /** The threads are closed, so pieces that they have not begun never come. */
   void abandon() {
-    FsException leaving = new FsException(Errno.EIO, "this node is leaving the cluster");
+    FsException leaving = new FsException(Errno.EIO, "this host is leaving the cluster");
     IntStream.range(0, CachedCopy.piecesOf(copy.file()))
         .forEach(piece -> copy.arrivalOf(piece).completeExceptionally(leaving));
   }

@@ -168,7 +168,7 @@ final class PeerCopy implements AutoCloseable {
       }
       long stalled = Math.min(now - start, originIdleNanos().orElse(Long.MAX_VALUE));
       if (stalled > STALL_NANOS || now - since > context.origins().patienceNanos(file)) {
-        throw new FsException(Errno.EIO, "node " + host + " does not get the range either");
+        throw new FsException(Errno.EIO, "host " + host + " does not get the range either");
       }
     }
   }

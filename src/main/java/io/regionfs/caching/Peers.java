@@ -248,7 +248,7 @@ final class Peers {
 
   CacheReply ask(NodeId host, CacheCall.Builder call) {
     if (isSilent(host)) {
-      throw new FsException(Errno.EIO, "node " + host + " did not answer a moment ago");
+      throw new FsException(Errno.EIO, "host " + host + " did not answer a moment ago");
     }
     return regions.askCache(host, call);
   }

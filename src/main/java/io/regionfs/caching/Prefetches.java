@@ -114,7 +114,7 @@ final class Prefetches implements AutoCloseable {
 
   private synchronized List<Task> tasksOf(Prefetch prefetch, boolean tooLarge) {
     if (closed) {
-      throw new FsException(Errno.EIO, "this node is leaving the cluster");
+      throw new FsException(Errno.EIO, "this host is leaving the cluster");
     }
     Run run = runs.computeIfAbsent(prefetch.getTicket(), ticket -> new Run());
     run.tooLarge = run.tooLarge || tooLarge;

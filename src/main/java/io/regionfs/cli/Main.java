@@ -87,8 +87,8 @@ import picocli.CommandLine.UnmatchedArgumentException;
     exitCodeListHeading = "%nExit codes:%n",
     exitCodeList = {
       "0:success",
-      "1:failure; the last line on stderr has the cause and the remedy",
-      "2:wrong command line",
+      "1:failure; the last line on stderr has the cause and the fix",
+      "2:invalid command line",
       "3:barrier, counter or wait has timed out, or the barrier is broken"
     },
     footer = {
@@ -131,7 +131,7 @@ public final class Main implements Runnable {
           CommandGroup.of(
               "Coordinate tasks", BarrierCommand.class, CounterCommand.class, WaitCommand.class),
           CommandGroup.of(
-              "Cache data sets",
+              "Cache datasets",
               CacheCommand.class,
               SealCommand.class,
               PrefetchCommand.class,
@@ -143,7 +143,7 @@ public final class Main implements Runnable {
               DrainCommand.class,
               BalanceCommand.class),
           CommandGroup.of(
-              "Find faults and measure",
+              "Diagnose and benchmark",
               DoctorCommand.class,
               FindCommand.class,
               CheckCommand.class,

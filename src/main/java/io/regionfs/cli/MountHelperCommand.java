@@ -27,13 +27,14 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     customSynopsis = {"mount -t regionfs [-o OPTIONS] SOURCE DIR", "mount DIR"},
     description = {
-      "Mount RegionFS by mount(8) and /etc/fstab.",
+      "Mount RegionFS with mount(8) or from /etc/fstab.",
       "%nSOURCE is the cluster to join, as for 'regionfs mount --meta': one or more"
           + " addresses, separated by commas. With 'none' as SOURCE, this host starts a new"
           + " cluster.",
-      "%nOPTIONS are those of 'regionfs mount -o', and all its long options: memory=8G for --memory"
-          + " 8G. Put values that have commas in double quotes. Options that only mount(8) and systemd"
-          + " use have their usual meaning: user, noauto, nofail, _netdev, x-systemd.automount.%n"
+      "%nOPTIONS are those of 'regionfs mount -o', and all long options of that command:"
+          + " write memory=8G for --memory 8G. Put values that have commas in double quotes."
+          + " Options that only mount(8) and systemd use have their usual meaning: user, noauto,"
+          + " nofail, _netdev, x-systemd.automount.%n"
     },
     footer = {
       "%nExamples:",
@@ -56,7 +57,7 @@ final class MountHelperCommand implements Callable<Integer> {
   @Parameters(index = "1", paramLabel = "DIR", description = "Where to mount it.")
   private String directory = "";
 
-  @Option(names = "-o", paramLabel = "OPTIONS", description = "See above.")
+  @Option(names = "-o", paramLabel = "OPTIONS", description = "Mount options, as described above.")
   private List<String> options = new ArrayList<>();
 
   @Option(names = "-f", description = "Do not mount: only check the command line.")

@@ -37,7 +37,7 @@ record CallGate(ClusterMember self, FabricListener memory, AcceptedLanes lanes) 
     long ticket = request.getTicket();
     if (request.hasAddressee() && !self.is(request.getAddressee())) {
       int meant = request.getAddressee().getNode();
-      responder.reply(ErrorReplies.misdirected("another host has the address of node " + meant));
+      responder.reply(ErrorReplies.misdirected("another host has the address of host " + meant));
     } else if (ticket != 0 && !memory.honours(ticket)) {
       responder.reply(ErrorReplies.fenced());
     } else if (request.hasLane()) {

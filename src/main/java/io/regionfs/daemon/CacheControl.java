@@ -67,7 +67,7 @@ public record CacheControl(
   static CommandException otherDirectory(String origin) {
     return new CommandException(
         origin
-            + " is another directory for the node than for this command, or has other mounts below it, as in a container: give a path that is the same on the host");
+            + " is another directory for the daemon than for this command, or has other mounts below it, as in a container: give a path that is the same on the host");
   }
 
   /** Helps a container that has the owner's socket. {@link CallerView} checks all others. */

@@ -133,7 +133,7 @@ final class CallerView {
   CommandException refusal(String lack) {
     return new CommandException(
         mounts.isEmpty()
-            ? "permission denied: the node cannot see this command's process, and so not what it may do: run it where the node runs"
+            ? "permission denied: the daemon cannot see this command's process, and so not what it may do: run it where the daemon runs"
             : "permission denied: this command %s: run it outside of any container"
                 .formatted(lack));
   }

@@ -239,7 +239,7 @@ public final class MetaDaemon implements ServingProcess {
                 new MetadataClientOptions(PAGE_PATIENCE, PAGE_PATIENCE)));
     ActivityReport report =
         closer.add(
-            "activity of all nodes",
+            "activity of all hosts",
             new ActivityReport(
                 new ClusterActivity(transport),
                 new KnownPeers(client, client),

@@ -191,7 +191,7 @@ record MountCommands(List<Handler<?, ?>> owner, Path socket, UserView users, Cac
           }
           // Such as a restart: it names a program, which a container must not choose for its host.
           throw new CommandException(
-              "this command needs the node's socket %s: run it outside of any container, or mount again if that file is gone"
+              "this command needs the daemon's socket %s: run it outside of any container, or mount again if that file is gone"
                   .formatted(socket));
         });
   }

@@ -173,7 +173,7 @@ final class MoveControl {
             !host.equals(from) && (host.equals(part.primary()) || part.inSync().contains(host)))) {
       throw new FsException(
           Errno.ENOSPC,
-          "its other copies are on hosts that are drained or away, and no further host has room");
+          "its other replicas are on hosts that are drained or away, and no further host has room");
     }
   }
 

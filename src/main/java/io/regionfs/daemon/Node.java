@@ -297,7 +297,7 @@ public final class Node implements ServingProcess {
     closer.add("entry", () -> running.remove(entry));
     running.add(entry);
     LOG.info(
-        "Node {} of cluster {} serves {} at {}",
+        "Host {} of cluster {} serves {} at {}",
         session.node(),
         session.membership().clusterId(),
         options.mountPoint(),
@@ -490,7 +490,7 @@ public final class Node implements ServingProcess {
     if (KeptConnection.outlivesNode(note)) {
       throw new CommandException(
           options.mountPoint()
-              + " is mounted already, and its process is being restarted: wait, or "
+              + " is mounted already, and its daemon is being restarted: wait, or "
               + CommandHints.command("umount", options.mountPoint()));
     }
   }

@@ -119,7 +119,7 @@ record NodeAdministration(
     MetadataReport service = new MetadataReport(transport, this::currentReplicas, impatient);
     ClusterActivity all = new ClusterActivity(transport, Map.of(session.node(), own));
     ActivityReport activity =
-        closer.add("activity of all nodes", new ActivityReport(all, peers, service, deployment));
+        closer.add("activity of all hosts", new ActivityReport(all, peers, service, deployment));
     metrics.observeHealth(
         activity::health,
         new DirectoryLabels(session.membership().clusterId(), this::visibleToAll));

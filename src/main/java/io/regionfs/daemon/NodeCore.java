@@ -239,7 +239,7 @@ public final class NodeCore {
   /** As {@link WriteBuffers.LossListener}. */
   private void onLost(InodeId file, FsException why, boolean marks) {
     if (!mounted.isDone()) {
-      throw new FsException(Errno.EAGAIN, "the node is starting");
+      throw new FsException(Errno.EAGAIN, "the daemon is starting");
     }
     fileSystem().onWritesLost(file, why, marks);
   }

@@ -203,7 +203,7 @@ final class NodeRestarts implements AutoCloseable {
     int version = parts.session().metadata().clusterVersion();
     if (successor < version) {
       throw new CommandException(
-          "the running process goes on, because the cluster works as RegionFS %s, and the new one has %s: install %s again"
+          "the running daemon goes on, because the cluster works as RegionFS %s, and the new one has %s: install %s again"
               .formatted(
                   ClusterVersion.name(version),
                   ClusterVersion.name(successor),
@@ -234,7 +234,7 @@ final class NodeRestarts implements AutoCloseable {
       throw new IOException("this process cannot end");
     } catch (IOException | InterruptedException e) {
       LOG.warn("Not restarted: {}", e.getMessage());
-      throw new CommandException("the running process goes on, because " + e.getMessage(), e);
+      throw new CommandException("the running daemon goes on, because " + e.getMessage(), e);
     } finally {
       if (successor != null) {
         successor.destroyForcibly();

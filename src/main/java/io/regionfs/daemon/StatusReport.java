@@ -143,7 +143,7 @@ final class StatusReport {
         parts.mount().threads(),
         parts.mount().transport().toString(),
         parts.fileSystem().passesOnlySealedThrough()
-            ? "by the mount's process, unless they are sealed: -o volumes"
+            ? "by the daemon, unless they are sealed: -o volumes"
             : parts.directory().passThroughText(parts.fileSystem().passesThrough()),
         JitCompiler.ofThisProcess(),
         MissingFeature.allOf(parts.mount().features()),

@@ -101,7 +101,7 @@ final class Succession {
         break;
       }
       if (!running) {
-        throw new IOException("the running process has ended before it handed over");
+        throw new IOException("the running daemon has ended before it handed over");
       }
       TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
     }

@@ -56,7 +56,7 @@ public final class Supervisor {
   private static final int LONGEST_RETRY = 5;
 
   private static final int STDIN = 0;
-  private static final String RESTARTING = "the node is being restarted";
+  private static final String RESTARTING = "the daemon is being restarted";
 
   /** What becomes of the mount when this container ends. */
   public enum Departure {
@@ -239,7 +239,7 @@ public final class Supervisor {
     } else if (!orchestrator.obstacle().isEmpty()) {
       report(orchestrator.obstacle());
     } else if (isDue()) {
-      report(failure.isEmpty() ? "starts the node" : failure);
+      report(failure.isEmpty() ? "starts the daemon" : failure);
       if (served) {
         takeOver();
       } else {
@@ -254,7 +254,7 @@ public final class Supervisor {
 
   private void startAfterCrash() throws IOException, InterruptedException {
     hasTried = true;
-    LOG.warn("No node serves the mount: this container starts one");
+    LOG.warn("No daemon serves the mount: this container starts one");
     report(failure.isEmpty() ? RESTARTING : failure);
     awaitServing(
         Descriptors.startWith(command(LaunchSpec.AFTER_CRASH), connection.descriptor(), STDIN)
@@ -324,7 +324,7 @@ public final class Supervisor {
         stop(started);
       }
       if (!Processes.isRunning(started)) {
-        throw new IOException("the node cannot start: see the logs of this host's two pods");
+        throw new IOException("the daemon cannot start: see the logs of this host's two pods");
       }
       if (note().node() == started.pid()) {
         var _ = relieveWatchdog();

@@ -224,10 +224,10 @@ final class FileLocks {
 
   private void requireLease(long lease) {
     if (!nodeLease.held().getAsBoolean()) {
-      throw new FsException(Errno.EAGAIN, "others may have got this node's locks");
+      throw new FsException(Errno.EAGAIN, "others may have got this host's locks");
     }
     if (!isKept(lease)) {
-      throw new FsException(Errno.ENOLCK, "others have got this node's locks");
+      throw new FsException(Errno.ENOLCK, "others have got this host's locks");
     }
   }
 
@@ -238,7 +238,7 @@ final class FileLocks {
   /** Others may have got a lock that this node had. */
   static final class LostException extends FsException {
     private LostException(InodeId inode) {
-      super(Errno.EIO, "a lock of inode " + inode + " was lost when this node's lease ran out");
+      super(Errno.EIO, "a lock of inode " + inode + " was lost when this host's lease ran out");
     }
   }
 

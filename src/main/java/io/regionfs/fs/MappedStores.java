@@ -136,7 +136,7 @@ final class MappedStores implements AutoCloseable {
         .thenAccept(inTime -> {
           if (!inTime) {
             LOG.warn(
-                "Another host opens inode {} without the last stores into its mappings:"
+                "Another host opens inode {} without the last writes through its mappings:"
                     + " writing them back takes more than {} s",
                 pages.inode(),
                 PATIENCE.toSeconds());

@@ -51,7 +51,7 @@ public interface OpenFile extends AutoCloseable {
    * @param buffer a buffer that nobody else uses
    */
   default long copyFrom(OpenFile source, long from, long to, long length, TransferBuffer buffer) {
-    throw new FsException(Errno.EOPNOTSUPP, "no copies");
+    throw new FsException(Errno.EOPNOTSUPP, "no replicas");
   }
 
   /** The atomic operations and waits of a file that is not {@linkplain #isSealed sealed}. */

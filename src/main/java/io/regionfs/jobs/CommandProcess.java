@@ -157,7 +157,7 @@ public final class CommandProcess {
             .toList();
     if (!left.isEmpty()) {
       reporter.say(
-          "ending what the command has left running: %s. A script waits for its children with 'wait'"
+          "stopping what the command has left running: %s. A script waits for its children with 'wait'"
               .formatted(MountUsers.text(left)));
     }
   }

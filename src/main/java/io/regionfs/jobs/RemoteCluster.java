@@ -95,7 +95,7 @@ public final class RemoteCluster implements RemoteMount {
   @Override
   public CommandException noAnswer() {
     return new CommandException(
-        "no host of %s has its mount (%s): restart them with %s, or end the cluster with %s"
+        "no host of %s has its mount (%s): restart them with %s, or stop the cluster with %s"
             .formatted(
                 mountPoint(),
                 Reporter.some(plan.hosts()),

@@ -189,7 +189,7 @@ public final class StageOut {
             .toList();
     if (!late.isEmpty()) {
       failures.add(
-          "a program has made or changed %s during the stage-out: end it"
+          "a program has made or changed %s during the stage-out: stop it"
               .formatted(Reporter.some(late.stream().map(name -> shown(from, name)).toList())));
     }
   }

@@ -106,7 +106,7 @@ public record Survey(Map<String, AgentCall.Found> found, Map<String, String> unr
     List<String> ids = plans(hosts).map(ClusterPlan::id).distinct().toList();
     if (ids.size() > 1) {
       throw new CommandException(
-          "%s and %s have different clusters at this mount point: end one with 'regionfs down --hosts'"
+          "%s and %s have different clusters at this mount point: stop one with 'regionfs down --hosts'"
               .formatted(
                   String.join(",", hostsOf(ids.get(0))), String.join(",", hostsOf(ids.get(1)))));
     }

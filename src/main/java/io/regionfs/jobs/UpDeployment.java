@@ -85,7 +85,7 @@ public record UpDeployment(Path state, Deployment byHand, AtomicReference<Cluste
   public Remedy startHost(String name) {
     return planOf(state)
         .flatMap(plan ->
-            plan.hostNamed(name).map(host -> up(plan, "to start its node again", List.of(host))))
+            plan.hostNamed(name).map(host -> up(plan, "to start its daemon again", List.of(host))))
         .orElseGet(() -> byHand.startHost(name));
   }
 
@@ -100,7 +100,7 @@ public record UpDeployment(Path state, Deployment byHand, AtomicReference<Cluste
   private Remedy up(ClusterPlan plan, String purpose, List<String> hosts) {
     if (plan.provisional()) {
       return Remedy.of(
-          "'regionfs run' restarts no host and no replica: end its command, and run it again");
+          "'regionfs run' restarts no host and no replica: stop its command, and run it again");
     }
     List<String> named = Stream.concat(hosts.stream(), ownHost(plan).stream()).distinct().toList();
     return new Remedy(

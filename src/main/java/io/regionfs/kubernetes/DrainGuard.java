@@ -181,7 +181,9 @@ final class DrainGuard {
           host.summary(outcome)
               + (outcome.copiesLeft() == 0
                   ? ""
-                  : "; " + CountFormat.files(outcome.copiesLeft()) + " will have one copy fewer"));
+                  : "; "
+                      + CountFormat.files(outcome.copiesLeft())
+                      + " will have one replica fewer"));
     } catch (CommandException e) {
       tell(node, "Warning", "RegionFSCannotDrain", e.getMessage() + ". It is tried again");
       throw e;

@@ -106,9 +106,9 @@ class DiskCacheIT {
       assertThat(said[0])
           .containsPattern("40 files with 40.0 MiB on the hosts. disks, \\d+ of them only there")
           .contains("loaded 0 B from its origin")
-          .doesNotContain("trouble");
+          .doesNotContain("problem: ");
       assertThat(said[1])
-          .containsOnlyOnce("trouble")
+          .containsOnlyOnce("problem: ")
           .contains("small is full", "--disk-cache-size");
     }
   }

@@ -34,7 +34,7 @@ final class Audit {
   /** The lost files in the output of {@code check}; empty if it names other trouble too. */
   private static List<Path> onlyLost(String output) {
     List<String> problems = output.lines().filter(line -> line.startsWith("/")).toList();
-    return output.endsWith(" with copies")
+    return output.endsWith(" with replicas")
             && problems.stream().allMatch(line -> line.endsWith(LOST))
         ? problems.stream().map(line -> Path.of(line.replace(LOST, ""))).toList()
         : List.of();

@@ -252,7 +252,7 @@ class CliIT {
     mounts.regionfs("umount", mnt).succeeded();
     LentDirectory.remove(node.memoryDirectory());
     assertThat(mounts.mount(mnt).succeeded().err()).contains("memory", "gone", "EIO");
-    assertThat(mounts.regionfs("status", mnt).succeeded().out()).contains("TROUBLE");
+    assertThat(mounts.regionfs("status", mnt).succeeded().out()).contains("PROBLEM");
     assertThatThrownBy(() -> Files.readString(mnt.resolve("file")))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("Input/output error");

@@ -29,7 +29,7 @@ class ContainerViewsIT {
   private static final Path REQUESTS =
       Shell.TOP.resolve("src/test/resources/outsiders/control_requests.py");
   private static final Pattern REFUSAL =
-      Pattern.compile("permission denied|needs the node's socket|may not read|\"denied\":\\[0]");
+      Pattern.compile("permission denied|needs the daemon's socket|may not read|\"denied\":\\[0]");
 
   /** Their replies are filtered. */
   private static final Set<String> FOR_ALL =
@@ -185,7 +185,7 @@ class ContainerViewsIT {
             """);
     assertThat(said)
         .contains("All is well", "may only lower the quota", "7.0 MiB", "given/sub", "evicted")
-        .contains("origin is another directory for the node")
+        .contains("origin is another directory for the daemon")
         .doesNotContain(MARK);
   }
 

@@ -326,7 +326,7 @@ class SiteIT {
               """);
       assertThat(said)
           .contains("All is well", "outside of any container", "Operation not permitted")
-          .contains("only a part of the filesystem", "/opt is another directory for the node")
+          .contains("only a part of the filesystem", "/opt is another directory for the daemon")
           .doesNotContainPattern("unmarked .*(1234|gpu01)\\.");
       assertThat(hosts.shared.resolve("guest/results/sub/file")).hasContent("kept");
       hosts.awaitNoTraces();

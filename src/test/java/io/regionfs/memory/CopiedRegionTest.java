@@ -143,7 +143,7 @@ class CopiedRegionTest {
         for (NodeId host : List.of(ONE, copy)) {
           assertThatThrownBy(() -> former.makeCopy(inode, host, 5, other(copy), 0))
               .isInstanceOf(FsException.class)
-              .hasMessageContaining("region " + inode + " is at node " + ONE);
+              .hasMessageContaining("region " + inode + " is at host " + ONE);
         }
         homes.kill(ONE);
         assertThat(bytes.read(region, 0, 8 << 20)).isEqualTo(data);

@@ -32,6 +32,6 @@ public final class Architecture {
   static String refusal(String name) {
     return name.equals("amd64") || name.equals("aarch64")
         ? ""
-        : "RegionFS runs on x86-64 and ARM64 processors, not on " + name + ": use another machine";
+        : "RegionFS runs on x86-64 and ARM64 CPUs, not on " + name + ": use another host";
   }
 }

@@ -128,7 +128,8 @@ public final class AppendRecords {
     try {
       table.keepIn(file);
     } catch (IOException e) {
-      LOG.warn("If this node is killed, appends that it has not answered fail: {}", e.getMessage());
+      LOG.warn(
+          "If this daemon is killed, appends that it has not answered fail: {}", e.getMessage());
       table.close();
       return mount;
     }

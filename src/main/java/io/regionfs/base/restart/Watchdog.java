@@ -130,7 +130,7 @@ public final class Watchdog implements AutoCloseable {
     try {
       if (!mounted && own < 0) {
         LOG.info(
-            "If this node is killed, its mount may need 'umount -f': {} is not mounted",
+            "If this daemon is killed, its mount may need 'umount -f': {} is not mounted",
             CONNECTIONS);
       }
       keep(directory + "/" + connection + "/abort");
@@ -139,7 +139,7 @@ public final class Watchdog implements AutoCloseable {
         LOG.warn(
             "The mount has no holder any more, and would end with this process: {}", e.toString());
       } else if (plan == null) {
-        LOG.info("If this node is killed, its mount may need 'umount -f': {}", e.getMessage());
+        LOG.info("If this daemon is killed, its mount may need 'umount -f': {}", e.getMessage());
       }
     } catch (InterruptedException e) {
       started.completeExceptionally(e);

@@ -135,7 +135,7 @@ public final class ThreadPool implements Executor, AutoCloseable {
     if (clock.nanos() - nextWarningNanos >= 0) {
       nextWarningNanos = clock.nanos() + WARNING_NANOS;
       LOG.warn(
-          "No further thread can start, so requests may wait for each other: raise 'ulimit -u' or the cgroup's pids.max, or end processes");
+          "No further thread can start, so requests may wait for each other: raise 'ulimit -u' or the cgroup's pids.max, or stop processes");
     }
   }
 

@@ -101,7 +101,7 @@ final class BucketListing implements OriginTree {
     if (!fits()) {
       throw new IOException(
           tooMany
-              + "at the importing node, "
+              + "at the importing host, "
               + HeapLimit.tooSmall(heapBytes, ownBytes() * (HEAP_FRACTION + 1)));
     }
   }

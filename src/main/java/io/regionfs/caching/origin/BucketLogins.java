@@ -143,7 +143,7 @@ public final class BucketLogins implements OriginService.Buckets, AutoCloseable 
     try {
       var _ = environment.await(held.spread(), SPREADING);
     } catch (InterruptedException e) {
-      throw new FsException(Errno.EINTR, "the node is being unmounted", e);
+      throw new FsException(Errno.EINTR, "this host is being unmounted", e);
     }
     return own;
   }

@@ -93,7 +93,7 @@ final class DirectoryOrigin implements Origin {
     Duration pause = file.version().untilSettled(file.imported(), environment.timeOfDay());
     if (!pause.isZero()) {
       environment.sleep(
-          pause, e -> new FsException(Errno.EAGAIN, "the node is being unmounted", e));
+          pause, e -> new FsException(Errno.EAGAIN, "this host is being unmounted", e));
     }
   }
 

@@ -78,7 +78,7 @@ final class OriginIdentity {
       throw new IOException("it is in RegionFS itself: 'regionfs seal' has hosts cache such files");
     }
     if (isBarred(mount)) {
-      throw new IOException("it is in /proc, where the node would read about itself");
+      throw new IOException("it is in /proc, where the daemon would read about itself");
     }
     return mount;
   }

@@ -149,7 +149,7 @@ public final class OriginService implements RpcHandler, AutoCloseable {
       Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
       throw new FsException(Errno.ENXIO, origin + ": " + cause.getMessage(), cause);
     } catch (InterruptedException e) {
-      throw new FsException(Errno.EINTR, "the node is being unmounted", e);
+      throw new FsException(Errno.EINTR, "this host is being unmounted", e);
     }
   }
 
@@ -236,7 +236,7 @@ public final class OriginService implements RpcHandler, AutoCloseable {
     if (cause instanceof RejectedExecutionException) {
       return NO_ANSWER;
     }
-    LOG.error("A call about an origin failed", cause);
+    LOG.error("An RPC about an origin failed", cause);
     return ErrorReplies.of(Errno.EIO, String.valueOf(cause));
   }
 

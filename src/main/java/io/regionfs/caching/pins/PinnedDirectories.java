@@ -219,7 +219,7 @@ public final class PinnedDirectories implements DirectoryPins, AutoCloseable {
     FsException.lockUnlessInterrupted(lock, "copies are pinned");
     try {
       if (closed) {
-        throw new FsException(Errno.EIO, "this node is leaving the cluster");
+        throw new FsException(Errno.EIO, "this host is leaving the cluster");
       }
       return step.run();
     } finally {

@@ -33,7 +33,7 @@ import picocli.CommandLine.Spec;
     name = "bench",
     sortOptions = false,
     description = {
-      "Measure the speed of a directory, on any filesystem.",
+      "Benchmark a directory, on any filesystem.",
       "%nMeasures sequential I/O on a large file, random I/O of 4 KiB, and creating,"
           + " reading, looking up and removing small files. It takes up to a minute, and"
           + " removes its files. The results include the effect of kernel caches.%n"
@@ -52,9 +52,10 @@ public final class BenchCommand implements Callable<Integer> {
   @Option(
       names = "--cluster",
       description =
-          "Instead, write and read a file in the memory of each other host of RegionFS, past the"
-              + " page cache, and verify it. The hosts share each step's time. The report names"
-              + " kernel, device and compiler, but no host or address.")
+          "Test the network instead: write, read and verify a file in the memory of each other"
+              + " RegionFS host, bypassing the page cache. The time limit of each step is divided"
+              + " among the hosts. The report names the kernel, the device and the JIT compiler, but"
+              + " no host or address.")
   private boolean cluster;
 
   @Option(
@@ -68,8 +69,8 @@ public final class BenchCommand implements Callable<Integer> {
       names = "--size",
       paramLabel = "SIZE",
       description =
-          "The size of each thread's large file: 4G, or 10%% of the free space. All together take at"
-              + " most a quarter of the free space. Default: ${DEFAULT-VALUE}.",
+          "The size of each thread's large file: 4G, or 10%% of the free space. All these files"
+              + " together take at most a quarter of the free space. Default: ${DEFAULT-VALUE}.",
       defaultValue = "1G")
   private String size = "1G";
 

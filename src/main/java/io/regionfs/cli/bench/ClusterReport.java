@@ -73,13 +73,13 @@ record ClusterReport(Platform platform, List<String> card, long threads, List<Pe
         platform.version(), platform.java(), platform.compiler());
     out.printf(
         "kernel: Linux %s, %s, requests by %s%n",
-        platform.kernel(), CountFormat.of(platform.processors(), "processor"), platform.requests());
+        platform.kernel(), CountFormat.of(platform.processors(), "CPU"), platform.requests());
     out.println("device: " + device());
     if (!card.isEmpty()) {
       out.println("card:   " + String.join(", ", card));
     }
     out.printf(
-        "%n%s, O_DIRECT. Rates for 1 MiB; times for 4 KiB, as median (99 %%).%n",
+        "%n%s, O_DIRECT. Throughput for 1 MiB; latency for 4 KiB, as median (99 %%).%n",
         CountFormat.of(threads, "thread"));
     Table table =
         new Table(

@@ -45,8 +45,8 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     description = {
       "Measure the network between two hosts.",
-      "%nTimes one-sided reads and writes without a filesystem. Start 'serve' on one host and give"
-          + " the line it prints to 'measure' on the other.%n"
+      "%nMeasures one-sided reads and writes, without a filesystem. Start 'serve' on one"
+          + " host, and pass the line that it prints to 'measure' on the other host.%n"
     })
 public final class FabricCommand implements Runnable {
   private static final long LENT_BYTES = 64L << 20;
@@ -62,7 +62,7 @@ public final class FabricCommand implements Runnable {
     }
   }
 
-  @Command(name = "serve", description = "Lend 64 MiB to peers that measure, until interrupted.")
+  @Command(name = "serve", description = "Offer 64 MiB of memory to 'measure', until interrupted.")
   int serve(
       @Option(
               names = "--listen",
@@ -95,7 +95,9 @@ public final class FabricCommand implements Runnable {
     }
   }
 
-  @Command(name = "measure", description = "Time operations of one size.")
+  @Command(
+      name = "measure",
+      description = "Measure the latency and throughput of operations of one size.")
   int measure(
       @Parameters(paramLabel = "TARGET", description = "The line that 'serve' printed.")
           String target,
@@ -104,19 +106,19 @@ public final class FabricCommand implements Runnable {
               names = "--size",
               paramLabel = "SIZE",
               defaultValue = "4K",
-              description = "Bytes in each operation (default 4K).")
+              description = "The size of each operation. Default: 4K.")
           String size,
       @Option(
               names = "--count",
               paramLabel = "N",
               defaultValue = "20000",
-              description = "The number of operations (default 20000).")
+              description = "The number of operations. Default: 20000.")
           int count,
       @Option(
               names = "--outstanding",
               paramLabel = "N",
               defaultValue = "1",
-              description = "Operations in flight, one for each thread (default 1).")
+              description = "The number of operations in flight, one per thread. Default: 1.")
           int outstanding,
       @Option(
               names = "--paced",

@@ -42,9 +42,10 @@ import picocli.CommandLine.Spec;
     synopsisSubcommandLabel = "COMMAND",
     description = {
       "Cache a slow directory or an S3 bucket in the memory of all hosts.",
-      "%nThis origin may be on NFS, Lustre, an object store or a disk of one host. A file is"
-          + " loaded at its first use or by 'regionfs prefetch', evicted when memory is short, and"
-          + " loaded again when it is needed. The origin is never written.%n"
+      "%nThe cached directory or bucket is called the origin. It may be on NFS, Lustre, an"
+          + " object store or the disk of one host. A file is loaded at its first use or by"
+          + " 'regionfs prefetch', evicted when memory is short, and loaded again when it is"
+          + " needed. RegionFS never writes to the origin.%n"
     },
     footer = {
       "%nExamples:",
@@ -71,10 +72,11 @@ public final class CacheCommand implements Runnable {
       name = "add",
       sortOptions = false,
       description = {
-        "Show the tree of a directory or bucket, read-only, on all hosts.",
-        "%nNo file is loaded yet. The origin is read with your permissions, by every host that has it"
-            + " mounted at the same path. Devices, FIFOs and sockets are left out. In a mount that"
-            + " admits other users, so are links that lead out of the origin.",
+        "Create a read-only cache of a directory or bucket, visible on all hosts.",
+        "%nThis command loads no file contents. Every host that has the origin mounted at the"
+            + " same path reads it, with your permissions. Devices, FIFOs and sockets are left out."
+            + " If other users can access the mount, symbolic links that lead out of the origin are"
+            + " left out too.",
         "%nA bucket is read with your AWS credentials, which only this host needs. Only you can read"
             + " its cache, unless you give --share.%n"
       },
@@ -92,15 +94,16 @@ public final class CacheCommand implements Runnable {
       @Option(
               names = "--share",
               description =
-                  "Admit users by the modes and ACLs within the origin alone, even if a directory"
-                      + " above it or its server refuses them. For a bucket: admit all users.")
+                  "Grant access by the modes and ACLs inside the origin alone, even to users whom a"
+                      + " parent directory or the origin's server refuses. For a bucket, grant access to all"
+                      + " users.")
           boolean share,
       @Option(
               names = "--keep-links",
               description =
                   "Keep symbolic links that lead out of the origin, such as the python of a venv. A program"
                       + " follows them on its own host, with its own permissions. This is the"
-                      + " default in a mount that admits only you.")
+                      + " default in a mount that only you can access.")
           boolean keepLinks,
       @Option(
               names = "--writable",
@@ -111,8 +114,9 @@ public final class CacheCommand implements Runnable {
       @Option(
               names = "--immutable",
               description =
-                  "Promise that no file of the origin ever gets other bytes. Later caches then use"
-                      + " the disk cache even if the origin cannot tell its files apart.")
+                  "Promise that the contents of the origin's files never change. Later caches can then"
+                      + " reuse the disk cache, even if the origin cannot distinguish two files with the same"
+                      + " size and times.")
           boolean immutable,
       @Mixin ExcludeOption exclude,
       @Mixin BucketOptions bucket,
@@ -178,15 +182,18 @@ public final class CacheCommand implements Runnable {
       name = "refresh",
       sortOptions = false,
       description = {
-        "Take over what has changed at the origin.",
+        "Update a cache with the changes at its origin.",
         "%nFiles that have not changed stay in memory. A program that has a changed file open"
-            + " reads the old version while that is in memory, and gets ESTALE afterwards.%n"
+            + " reads the old version as long as that version is in memory, and gets ESTALE"
+            + " afterwards.%n"
       },
       footer = {"%nExample:", "  regionfs cache refresh /mnt/regions/datasets"})
   int refresh(
       @Mixin ExcludeOption exclude,
       @Mixin JsonOption json,
-      @Parameters(paramLabel = "DIR", description = "The directory that 'cache add' was given.")
+      @Parameters(
+              paramLabel = "DIR",
+              description = "The cache's directory, as given to 'cache add'.")
           Path directory) {
     List<String> excluded = exclude.patterns(subcommand("refresh"));
     CacheDirectory cache = CacheDirectory.of(directory);
@@ -199,8 +206,8 @@ public final class CacheCommand implements Runnable {
       sortOptions = false,
       description = {
         "Show all caches with their hits, misses and bytes.",
-        "%nA miss is an open of a file that had to be loaded from the origin. Each host counts"
-            + " since its node has started.%n"
+        "%nA miss is an open of a file that had to be loaded from the origin. Each host"
+            + " counts from the start of its daemon.%n"
       },
       footer = {"%nExample:", "  regionfs cache list --json /mnt/regions"})
   int list(@Mixin MountQuestion question) {
@@ -260,22 +267,28 @@ public final class CacheCommand implements Runnable {
       name = "login",
       sortOptions = false,
       description = {
-        "Give your present AWS credentials to the cache of a bucket.",
-        "%n'cache add' does this too, and a process of yours on this host renews them. Log in again"
-            + " when keys from variables have expired, or after this host was unmounted.%n"
+        "Give your current AWS credentials to the cache of a bucket.",
+        "%n'cache add' does this too, and a process of yours on this host renews them. Log in"
+            + " again when keys from environment variables have expired, or after this host was"
+            + " unmounted.%n"
       },
       footer = {"%nExample:", "  regionfs cache login /mnt/regions/imagenet"})
   int login(
-      @Option(names = "--profile", paramLabel = "NAME", description = "As for 'cache add'.")
+      @Option(
+              names = "--profile",
+              paramLabel = "NAME",
+              description = "The AWS profile, as for 'cache add'.")
           @Nullable String profile,
       @Option(
               names = CacheLogin.UNSIGNED,
-              description = "For a public bucket: give only the password of the proxy.")
+              description = "For a public bucket: pass on only the proxy's password.")
           boolean unsigned,
       @Option(names = BackgroundProcess.OPTION, hidden = true) boolean inBackground,
       @Option(names = CacheLogin.RENEW, hidden = true) @Nullable String renew,
       @Mixin JsonOption json,
-      @Parameters(paramLabel = "DIR", description = "The directory that 'cache add' was given.")
+      @Parameters(
+              paramLabel = "DIR",
+              description = "The cache's directory, as given to 'cache add'.")
           Path directory)
       throws IOException, InterruptedException {
     CacheLogin login = new CacheLogin(profile, unsigned);
@@ -296,12 +309,13 @@ public final class CacheCommand implements Runnable {
       sortOptions = false,
       description = {
         "Remove what your mounts have stored in a disk cache of this host.",
-        "%nIt needs no mount, and running mounts go on. Other files in the directory stay.%n"
+        "%nThis command needs no mount, and running mounts keep working. Other files in the"
+            + " directory are kept.%n"
       },
       footer = {"%nExample:", "  regionfs cache clear-disk /local/cache"})
   int clearDisk(
       @Mixin JsonOption json,
-      @Parameters(paramLabel = "DIR", description = "The directory that --disk-cache has named.")
+      @Parameters(paramLabel = "DIR", description = "The directory that was given to --disk-cache.")
           Path directory) {
     DiskDirectory.Cleared cleared;
     try {
@@ -324,13 +338,15 @@ public final class CacheCommand implements Runnable {
       sortOptions = false,
       description = {
         "Remove a cache with its directory, and free its memory.",
-        "%nThe origin stays as it is, and need not be reachable. Files that programs have made"
-            + " in a writable cache stay too, with their directories.%n"
+        "%nThe origin stays as it is, and need not be reachable. Files that programs have"
+            + " created in a writable cache are kept, with their directories.%n"
       },
       footer = {"%nExample:", "  regionfs cache remove /mnt/regions/datasets"})
   int remove(
       @Mixin JsonOption json,
-      @Parameters(paramLabel = "DIR", description = "The directory that 'cache add' was given.")
+      @Parameters(
+              paramLabel = "DIR",
+              description = "The cache's directory, as given to 'cache add'.")
           Path directory)
       throws IOException {
     CacheDirectory cache = CacheDirectory.of(directory);

@@ -52,7 +52,7 @@ final class CachedCopyArguments {
       names = "--hosts",
       paramLabel = "HOST",
       split = ",",
-      description = "Names of hosts, or 'all' for all that lend memory. Default: this host.")
+      description = "Host names, or 'all' for all hosts that lend memory. Default: this host.")
   private List<String> names = List.of();
 
   @Mixin private JsonOption json = new JsonOption();

@@ -13,8 +13,8 @@ final class ExcludeOption {
       names = "--exclude",
       paramLabel = "GLOB",
       description =
-          "Leave out these names, or with a slash these paths in the origin, also in each later"
-              + " refresh. Can be repeated.")
+          "Leave out files and directories with this name, also in each later refresh. A"
+              + " pattern with a slash matches a path in the origin. Can be repeated.")
   private List<String> patterns = new ArrayList<>();
 
   /**

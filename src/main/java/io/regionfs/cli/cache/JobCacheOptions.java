@@ -23,14 +23,15 @@ public final class JobCacheOptions {
       names = "--cache",
       paramLabel = "SUBDIR=ORIGIN",
       description =
-          "Show a directory or s3://BUCKET/PREFIX in this directory of the filesystem, and cache"
-              + " what the command reads: see 'regionfs cache add'. Can be repeated.")
+          "Cache ORIGIN, which is a directory or s3://BUCKET/PREFIX, in the directory SUBDIR of"
+              + " the filesystem. Files are loaded when the command reads them: see 'regionfs cache"
+              + " add'. Can be repeated.")
   private List<String> pairs = new ArrayList<>();
 
   @Option(
       names = "--cache-exclude",
       paramLabel = "GLOB",
-      description = "Leave these names or paths of the origins out. Can be repeated.")
+      description = "Leave out these names or paths of the origins. Can be repeated.")
   private List<String> excluded = new ArrayList<>();
 
   @Option(
@@ -42,13 +43,16 @@ public final class JobCacheOptions {
   @Option(
       names = "--cache-immutable",
       description =
-          "Promise that no file of the origins ever gets other bytes. Later jobs then use the disk"
-              + " cache even if an origin cannot tell its files apart.")
+          "Promise that the contents of the origins' files never change. Later jobs can then"
+              + " reuse the disk cache, even if an origin cannot distinguish two files with the same"
+              + " size and times.")
   private boolean immutable;
 
   @Option(
       names = "--cache-keep-links",
-      description = "Keep links that lead out of an origin, also if the mount admits other users.")
+      description =
+          "Keep symbolic links that lead out of an origin, even if other users can access the"
+              + " mount.")
   private boolean keepLinks;
 
   @Option(

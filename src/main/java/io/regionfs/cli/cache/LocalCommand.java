@@ -29,12 +29,13 @@ import picocli.CommandLine.Spec;
     showEndOfOptionsDelimiterInUsageHelp = true,
     description = {
       "Run a command with a local copy of a directory of sealed files.",
-      "%nThis host fetches the files, and the command gets them in a read-only directory of the"
-          + " tmpfs. So the weights that it maps take their size once, for all programs of the"
-          + " host. The copies count against --memory until the command ends.",
-      "%nThe command finds the directory in $REGIONFS_LOCAL_DIR, and in place of {} in the"
-          + " arguments {}, {}/FILE and OPTION={}. It gets DIR itself if this host cannot give it"
-          + " copies. The command replaces this process, so signals and the exit code are its own.%n"
+      "%nThis host fetches the files, and the command gets them in a read-only directory on"
+          + " a tmpfs. Model weights that are mapped from there are in memory only once, for all"
+          + " programs of the host. The copies count against --memory until the command exits.",
+      "%nThe path of that directory is in $REGIONFS_LOCAL_DIR. This path also replaces {} in"
+          + " arguments of the forms {}, {}/FILE and OPTION={}. If this host cannot provide"
+          + " copies, the command gets DIR itself. The command replaces this process, so it"
+          + " receives signals directly, and its exit code is the result.%n"
     },
     footerHeading = "%nExamples:%n",
     footer = {"  regionfs local /mnt/regions/models -- vllm serve {} --served-model-name llama"})

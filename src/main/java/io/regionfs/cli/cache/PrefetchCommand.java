@@ -16,10 +16,11 @@ import picocli.CommandLine.Parameters;
     sortOptions = false,
     description = {
       "Load sealed files into the free memory of hosts.",
-      "%nThe hosts fetch from each other, so a file's home sends it about once. Programs then read"
-          + " and map the files as fast as in tmpfs. The memory is given back when other files"
-          + " need it. With --disk-cache, the files of caches are also stored on the hosts' disks,"
-          + " and need not fit into the memory.%n"
+      "%nThe hosts fetch from each other, so the host that stores a file sends it only"
+          + " about once. Programs then read and map the files as fast as in tmpfs. The cached"
+          + " copies are evicted when other files need the memory. On hosts that were mounted"
+          + " with --disk-cache, the files of caches are also stored on disk, and need not fit"
+          + " into memory.%n"
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -33,7 +34,8 @@ public final class PrefetchCommand implements Callable<Integer> {
       paramLabel = "PATH",
       arity = "0..*",
       description =
-          "Sealed files, and directories with everything below them. Of a whole mount, its sealed and cached files."
+          "Sealed files, and directories with everything below them. For a whole mount, only"
+              + " its sealed and cached files are loaded."
               + ImpliedMount.DEFAULT)
   private List<Path> paths = List.of();
 

@@ -46,8 +46,8 @@ import picocli.CommandLine.Spec;
       "%nA sealed file cannot be opened for writing, and the seal cannot be removed. The file can"
           + " be renamed, replaced and removed. A file that is being written is sealed at its last"
           + " close.",
-      "%nOf a directory, all files below it are sealed, and each new file at its last close. To end"
-          + " that: setfattr -x user.regionfs.sealed DIRECTORY%n"
+      "%nSealing a directory seals all files below it, and each new file at its last close."
+          + " To stop sealing new files: setfattr -x user.regionfs.sealed DIRECTORY%n"
     },
     footerHeading = "%nExamples:%n",
     footer = {

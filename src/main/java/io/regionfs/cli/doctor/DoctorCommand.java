@@ -36,9 +36,9 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     description = {
       "Check that this host can run RegionFS.",
-      "%nEach failed check comes with a remedy. With --fabric, --rdma-device or --listen,"
-          + " it also checks that a mount with these options would find its device. The exit"
-          + " code is 1 if a mount would fail.%n"
+      "%nEach failed check says how to fix the problem. With --fabric, --rdma-device or"
+          + " --listen, it also checks that a mount with these options would find its device. The"
+          + " exit code is 1 if a mount would fail.%n"
     },
     footer = {
       "%nExamples:",
@@ -50,13 +50,16 @@ public final class DoctorCommand implements Callable<Integer> {
 
   @Mixin private final FabricOptions fabric = new FabricOptions();
 
-  @Option(names = "--listen", paramLabel = "IP[:PORT]", description = "Where a mount would listen.")
+  @Option(
+      names = "--listen",
+      paramLabel = "IP[:PORT]",
+      description = "The address at which a mount would listen.")
   private @Nullable String listen;
 
   @Option(
       names = "--disk-cache",
       paramLabel = "DIR",
-      description = "Where a mount would keep the files of caches on this host's disk.")
+      description = "The directory that a mount would use as its disk cache.")
   private @Nullable Path diskCache;
 
   @Option(names = "--json", description = "Print one JSON object.")

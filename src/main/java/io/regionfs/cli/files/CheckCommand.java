@@ -31,10 +31,11 @@ import picocli.CommandLine.Spec;
     name = "check",
     sortOptions = false,
     description = {
-      "Verify that the copies of files are complete and equal.",
-      "%nPrograms can use the files during the check. A copy that differs from the home"
-          + " is rebuilt. The exit code is 1 if a copy was missing or different. The attribute"
-          + " user.regionfs.replicas sets how many hosts have a file.%n"
+      "Verify that the replicas of files are complete and identical.",
+      "%nPrograms can use the files during the check. A replica that differs from the one"
+          + " on the file's home host is rebuilt. The exit code is 1 if a replica was missing or"
+          + " different. The attribute user.regionfs.replicas sets the number of a file's"
+          + " replicas.%n"
     },
     footer = {"%nExample:", "  regionfs check /mnt/regions/checkpoints"})
 public final class CheckCommand implements Callable<Integer> {
@@ -46,8 +47,7 @@ public final class CheckCommand implements Callable<Integer> {
   @Parameters(
       paramLabel = "PATH",
       arity = "0..*",
-      description =
-          "Files or directory trees." + ImpliedMount.DEFAULT + " With --repair, the only mount.")
+      description = "Files or directory trees." + ImpliedMount.DEFAULT)
   private List<Path> paths = List.of();
 
   private long files;
@@ -78,15 +78,15 @@ public final class CheckCommand implements Callable<Integer> {
         out ->
             out.println(
                 CountFormat.files(files)
-                    + " with copies"
+                    + " with replicas"
                     + (problems.isEmpty() && blocked.isEmpty()
-                        ? ": all copies are there and equal"
+                        ? ": all replicas are complete and identical"
                         : "")));
     UnavailablePath.print(blocked, Objects.requireNonNull(spec).commandLine().getErr());
     if (!problems.isEmpty()) {
       throw new CommandException(
           CountFormat.of(problems.size(), "file has", "files have")
-              + " missing or different copies: 'regionfs status' shows the repair"
+              + " missing or different replicas: 'regionfs status' shows the repair"
               + (problems.stream().anyMatch(Problem::lost)
                   ? "; lost files can only be removed"
                   : ""));

@@ -47,9 +47,10 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     description = {
       "Show memory use by directory, user or host.",
-      "%nThe number of files includes directories and symlinks, and hard links count"
-          + " once. Copies are not included. A file that is being written counts when it is"
-          + " closed. The exit code is 1 if you may not read a directory.%n"
+      "%nThe number of files includes directories and symlinks, and hard links count once."
+          + " Additional replicas and cached copies are not included. A file that is being"
+          + " written counts when it is closed. The exit code is 1 if you may not read a"
+          + " directory.%n"
     },
     footer = {"%nExamples:", "  regionfs du /mnt/regions/projects", "  regionfs du --by user"})
 public final class DuCommand implements Callable<Integer> {

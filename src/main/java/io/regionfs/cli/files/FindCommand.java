@@ -44,9 +44,10 @@ import picocli.CommandLine.Spec;
       "Find files that are lost, or on a host that is down.",
       "%nA file is away while its host is down, and can be read again when the host"
           + " returns with its memory. It is lost if the host has lost that memory, as after a"
-          + " reboot. A file with a copy on a live host is not listed.",
-      "%nA path is blocked while it is delegated to a host that is away. Its files may be"
-          + " intact, so it is named on standard error, with the host, and the exit code is 1.%n"
+          + " reboot. A file with a replica on a live host is not listed.",
+      "%nA directory is blocked while it is delegated to a host that is down, which means"
+          + " that this host was changing it locally. Its files may be intact, so the directory"
+          + " and the host are only reported on standard error, and the exit code is 1.%n"
     },
     footer = {
       "%nExample, to remove them:",
@@ -58,10 +59,10 @@ public final class FindCommand implements Callable<Integer> {
 
   @Mixin private final JsonOption json = new JsonOption();
 
-  @Option(names = "--lost", description = "List files whose bytes are lost.")
+  @Option(names = "--lost", description = "List files whose data is lost.")
   private boolean lost;
 
-  @Option(names = "--away", description = "List files whose bytes are on hosts that do not answer.")
+  @Option(names = "--away", description = "List files whose data is on hosts that do not answer.")
   private boolean away;
 
   @Option(

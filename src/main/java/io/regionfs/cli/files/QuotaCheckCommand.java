@@ -19,9 +19,9 @@ import picocli.CommandLine.Option;
     sortOptions = false,
     description = {
       "Recount files and memory, and compare with the quotas.",
-      "%nDirectory changes wait while the metadata service counts: less than a second for"
-          + " every three million files. The exit code is 1 if a difference is not repaired, or"
-          + " if a host does not answer.%n"
+      "%nDirectory updates wait while the metadata service counts, which takes less than a"
+          + " second per three million files. The exit code is 1 if a difference is not repaired,"
+          + " or if a host does not answer.%n"
     })
 final class QuotaCheckCommand implements Callable<Integer> {
 

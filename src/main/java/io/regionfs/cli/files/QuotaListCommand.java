@@ -22,8 +22,8 @@ import picocli.CommandLine.Mixin;
     name = "list",
     sortOptions = false,
     description = {
-      "List the quotas and their use.",
-      "%nA directory's use includes everything below it. A removed file counts while it"
+      "List the quotas and their usage.",
+      "%nA directory's usage includes everything below it. A removed file counts while it"
           + " is open. Ordinary users see their own quota, and those of the directories that"
           + " they can see.%n"
     })

@@ -27,9 +27,9 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     description = {
       "Set the limits of a directory tree or of a user.",
-      "%nExisting files count. If they exceed the limit, they stay, but nothing can be"
-          + " added. A directory's limits apply to all users, including root. Only the user who"
-          + " mounted can set limits.%n"
+      "%nExisting files count against the limits. If they exceed the limit, they stay, but"
+          + " nothing can be added. A directory's limits apply to all users, including root. Only"
+          + " the user who mounted can set limits.%n"
     })
 final class QuotaSetCommand implements Callable<Integer> {
   private static final String NONE = "none";
@@ -46,14 +46,14 @@ final class QuotaSetCommand implements Callable<Integer> {
       names = "--bytes",
       paramLabel = "SIZE|none",
       description =
-          "How much memory the files may use: 10G, or 25%% of what the hosts lend now. Holes use"
-              + " none.")
+          "The maximum memory that the files may use: a size such as 10G, or a share of what"
+              + " the hosts lend now, such as 25%%. Holes use no memory.")
   private @Nullable String bytes;
 
   @Option(
       names = "--files",
       paramLabel = "N|none",
-      description = "The most files, including directories and symlinks.")
+      description = "The maximum number of files, including directories and symlinks.")
   private @Nullable String files;
 
   @Parameters(paramLabel = "DIR", description = "A directory in a RegionFS mount.")

@@ -20,9 +20,9 @@ import picocli.CommandLine.Parameters;
     sortOptions = false,
     description = {
       "Synchronize this host's mappings of files.",
-      "%nWrites back the dirty pages of local mappings, and brings in what other hosts"
-          + " have written. A program gets the same effect by taking a lock, or by reading the"
-          + " attribute user.regionfs.refresh.%n"
+      "%nWrites back the dirty pages of local mappings, and updates the mappings with what"
+          + " other hosts have written. A program gets the same effect by taking a lock, or by"
+          + " reading the attribute user.regionfs.refresh.%n"
     })
 public final class RefreshCommand implements Callable<Integer> {
   /**

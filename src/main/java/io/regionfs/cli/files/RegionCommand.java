@@ -28,10 +28,11 @@ import picocli.CommandLine.Spec;
     name = "region",
     sortOptions = false,
     description = {
-      "Show which hosts have a file's bytes, and who holds its locks.",
-      "%nShows the file's home, parts, copies, seal and health, its size, and how much of its"
-          + " memory is registered for remote access. If you may read the file, it also lists the programs"
-          + " of all hosts that hold a lock on it, or wait for a lock or a word.",
+      "Show which hosts store a file, and who holds its locks.",
+      "%nShows the file's home host, parts, replicas, seal and health, its size, and how"
+          + " much of its memory is registered for remote access. If you may read the file, it"
+          + " also lists the programs of all hosts that hold a lock on it, that wait for a lock,"
+          + " or that wait on a counter or barrier in it.",
       "%nIn JSON, 'layout' has the version, the parts and the health: well, degraded, away or"
           + " lost. 'seal.cachedAt' names the hosts that have cached all of a sealed file.%n"
     },
@@ -82,11 +83,11 @@ public final class RegionCommand implements Callable<Integer> {
               .collect(Collectors.joining(", "));
       StatusText.line(
           out,
-          "copies",
+          "replicas",
           (copies.isEmpty() ? "none" : copies)
-              + "; asked for on "
+              + "; "
               + region.replicas()
-              + " hosts with the home");
+              + " requested, counting the home");
     }
   }
 
@@ -134,7 +135,7 @@ public final class RegionCommand implements Callable<Integer> {
 
   private static String explain(String health) {
     return switch (health) {
-      case "degraded" -> "degraded: it has fewer copies than asked for";
+      case "degraded" -> "degraded: it has fewer replicas than asked for";
       case "away" -> "away: it cannot be read until a host is back";
       case "lost" ->
           "lost: no host has the bytes of a part; remove it, and restore it from a backup";
@@ -168,9 +169,7 @@ public final class RegionCommand implements Callable<Integer> {
       StatusText.line(
           out,
           "at home",
-          region.passedThrough()
-              ? "served by the kernel (passthrough)"
-              : "served by the mount's process");
+          region.passedThrough() ? "served by the kernel (passthrough)" : "served by the daemon");
     }
     StatusText.line(
         out,

@@ -47,13 +47,13 @@ public final class ChosenMount {
     WatchdogNote note = WatchdogNote.read(running.watchdogNote(node.mountPoint()));
     if (!node.isRunning() && KeptConnection.exists(running.watchdogNote(node.mountPoint()))) {
       throw new CommandException(
-          "the process of "
+          "the daemon of "
               + node.mountPoint()
               + " is being restarted. Programs wait for it: see the logs of this host's two pods");
     }
     if (!node.isRunning() && note.isHeld()) {
       throw new CommandException(
-          "the process of "
+          "the daemon of "
               + node.mountPoint()
               + " is being restarted. Programs wait for it: see the log in "
               + node.stateDirectory());
@@ -68,7 +68,7 @@ public final class ChosenMount {
     }
     if (!node.isRunning()) {
       throw new CommandException(
-          "the process of "
+          "the daemon of "
               + mountPoint
               + " was killed (pid "
               + node.pid()

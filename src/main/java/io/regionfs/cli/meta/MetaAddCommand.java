@@ -24,9 +24,9 @@ import picocli.CommandLine.Parameters;
     sortOptions = false,
     description = {
       "Add a replica to the metadata service.",
-      "%nFirst start the new replica with --join, and with --peers that lists it and all"
-          + " members. It catches up with the leader and then becomes a voter. The service"
-          + " stays available.%n"
+      "%nFirst start the new replica with --join, and with a --peers list that has the new"
+          + " replica and all members. It catches up with the leader and then becomes a voter."
+          + " The service stays available.%n"
     },
     footer = {"%nExample:", "  regionfs meta add 4=10.0.0.4:7470 /mnt/regions"})
 final class MetaAddCommand implements Callable<Integer> {

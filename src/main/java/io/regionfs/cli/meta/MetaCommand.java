@@ -47,10 +47,10 @@ import picocli.CommandLine.Spec;
       "Start or manage replicas of the metadata service.",
       "%nWithout a command, starts one replica and returns when it listens. The service"
           + " stores directories, attributes and placement, and tracks which hosts are up. File"
-          + " contents do not pass through it. It commits each change to the disks of a"
-          + " majority, so 3 replicas tolerate one failure and 5 tolerate two. Replicas can"
-          + " start in any order, but a new cluster needs all of them once. Hosts join with"
-          + " 'mount --meta'.%n"
+          + " contents do not pass through it. It commits each update to the disks of a majority"
+          + " of its replicas, so 3 replicas tolerate one failure and 5 tolerate two. Replicas"
+          + " can start in any order, but a new cluster needs all of them for its first start."
+          + " Hosts join with 'mount --meta'.%n"
     },
     footer = {
       "%nThe log is regionfs.log in the state directory. To stop a replica, send SIGTERM"
@@ -113,8 +113,9 @@ public final class MetaCommand implements Callable<Integer> {
   @Option(
       names = "--rejoin",
       description =
-          "If the state directory was lost, replace the former replica as a new member, with the"
-              + " number N + 1000. This needs a majority without it. Give it to all replicas.")
+          "If this replica's state directory was lost, replace the former replica and join as a"
+              + " new member, with the id N + 1000. The other replicas must form a majority. Give"
+              + " this option to all replicas.")
   private boolean rejoins;
 
   @Option(
@@ -130,21 +131,22 @@ public final class MetaCommand implements Callable<Integer> {
       names = "--release-after",
       paramLabel = "SECONDS",
       description =
-          "Release a lost host's delegated directories, and the files with its buffered writes, after this time."
-              + " Default: ${DEFAULT-VALUE}.")
+          "How long to wait for a lost host before its delegated directories, and the files"
+              + " with its buffered writes, are released: see 'regionfs meta release'. Default:"
+              + " ${DEFAULT-VALUE}.")
   private String releaseAfter = Long.toString(MetadataOptions.DEFAULT_RELEASE_AFTER.toSeconds());
 
   @Option(
       names = "--lease-reads",
       description =
           "Serve reads under a leader lease, without asking the other replicas. This is"
-              + " faster, but unsafe on machines that are suspended or migrated.")
+              + " faster, but unsafe on hosts that are suspended or migrated.")
   private boolean leaseReads;
 
   @Option(
       names = "--no-fsync",
       description =
-          "Do not fsync the Raft log. A power failure can then lose committed changes, or let"
+          "Do not fsync the Raft log. A power failure can then lose committed updates, or let"
               + " a replica vote twice. For tests and temporary clusters.")
   private boolean withoutFsync;
 
@@ -152,8 +154,9 @@ public final class MetaCommand implements Callable<Integer> {
       names = "--min-free",
       paramLabel = "SIZE",
       description =
-          "Refuse changes while the state directory's disk has less free space beside room for a"
-              + " snapshot: 1G, or 5%% of the disk. Default: ${DEFAULT-VALUE}.",
+          "Refuse updates while the state directory's disk has less than this much free space,"
+              + " in addition to the space for a snapshot. Give a size such as 1G, or a share of the"
+              + " disk such as 5%%. Default: ${DEFAULT-VALUE}.",
       defaultValue = "64M")
   private String minFree = "64M";
 
@@ -169,8 +172,8 @@ public final class MetaCommand implements Callable<Integer> {
       names = "--http",
       paramLabel = "IP:PORT",
       description =
-          "Serve a web page about the cluster at this address. Its URL has a token, and is"
-              + " printed. Default: no page.")
+          "Serve a web page about the cluster at this address. The page's URL contains an"
+              + " access token, and is printed at the start. Default: no page.")
   private @Nullable String page;
 
   @Option(

@@ -20,11 +20,12 @@ import picocli.CommandLine.Parameters;
     sortOptions = false,
     description = {
       "Release the directories and files that wait for a lost host.",
-      "%nA host changes its delegated directories locally, and commits the changes within"
-          + " a second. If the host is lost, the trees of its own files that it was changing,"
-          + " and the files with its buffered writes, fail with EIO until it returns,"
-          + " or for five minutes (meta --release-after). This command releases them now. The"
-          + " host's uncommitted changes and buffered writes are lost.%n"
+      "%nA host applies updates of its delegated directories locally, and commits them"
+          + " within a second. If the host is lost, two things fail with EIO: the trees of its"
+          + " own files that it was updating, and the files for which it had buffered writes."
+          + " That lasts until the host returns, or for five minutes (meta --release-after). This"
+          + " command releases them now. The host's uncommitted updates and buffered writes are"
+          + " lost.%n"
     })
 final class MetaReleaseCommand implements Callable<Integer> {
   @Mixin private final MetaReplicaAccess access = new MetaReplicaAccess();

@@ -74,7 +74,7 @@ final class MetaRemoveCommand implements Callable<Integer> {
     }
     if (ids.size() == 1) {
       throw new CommandException(
-          "replica " + id + " is the only one: add another first, or end it with its cluster");
+          "replica " + id + " is the only one: add another first, or stop it with its cluster");
     }
     List<Integer> rest = ids.stream().filter(other -> other != id).toList();
     long answering =

@@ -88,7 +88,7 @@ final class MetaStatusCommand implements Callable<Integer> {
         StatusText.line(
             out,
             "access",
-            "for hosts that know the cluster's secret; encrypted, except calls and file bytes on"
+            "for hosts that know the cluster's secret; encrypted, except RPCs and file data on"
                 + " RDMA devices");
       }
       if (compared != null) {
@@ -200,7 +200,7 @@ final class MetaStatusCommand implements Callable<Integer> {
       String trouble = reply == null ? "does not answer: " + answer.error() : reply.getTrouble();
       if (!trouble.isEmpty()) {
         StatusText.line(
-            out, "TROUBLE", "replica at " + Addresses.text(answer.address()) + ": " + trouble);
+            out, "PROBLEM", "replica at " + Addresses.text(answer.address()) + ": " + trouble);
       }
     }
     out.println();

@@ -38,9 +38,9 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     synopsisSubcommandLabel = "COMMAND",
     description = {
-      "Give volumes to the pods of Kubernetes.",
+      "Provide volumes to Kubernetes pods.",
       "%nThe Helm chart runs these commands. On each host, 'mount' and 'driver' run in"
-          + " two pods, and the mount lives as long as one of them does.%n"
+          + " two pods, and the mount stays up as long as one of them runs.%n"
     },
     footer = {
       "%nExample:",
@@ -54,13 +54,16 @@ public final class CsiCommand implements Runnable {
   static final class Supervised {
     @Option(
         names = "--standalone",
-        description = "Do not use the Kubernetes API: no drains and no ordered upgrades.")
+        description =
+            "Do not use the Kubernetes API: hosts are then not drained, and upgrades are not"
+                + " ordered.")
     private boolean standalone;
 
     @Parameters(
         paramLabel = "ARGUMENT",
         arity = "1..*",
-        description = "Those of 'regionfs mount', with --name and --listen HOST:PORT.")
+        description =
+            "The arguments of 'regionfs mount', which must include --name and --listen HOST:PORT.")
     private List<String> arguments = new ArrayList<>();
 
     private NodeOptions options() throws IOException {
@@ -86,8 +89,8 @@ public final class CsiCommand implements Runnable {
       name = "mount",
       sortOptions = false,
       description = {
-        "Mount, and run the mount's process.",
-        "%nAfter SIGTERM, this command ends when the driver has taken the mount over.%n"
+        "Mount RegionFS, and run its daemon.",
+        "%nAfter SIGTERM, this command exits when the driver has taken the mount over.%n"
       },
       footer = {
         "%nExample:",
@@ -105,7 +108,7 @@ public final class CsiCommand implements Runnable {
       sortOptions = false,
       description = {
         "Serve the Container Storage Interface.",
-        "%nWhile 'csi mount' is away, this command also runs the mount's process.%n"
+        "%nWhile 'csi mount' is not running, this command also runs the daemon.%n"
       },
       footer = {
         "%nExample:",
@@ -116,26 +119,27 @@ public final class CsiCommand implements Runnable {
               names = "--kubelet-dir",
               paramLabel = "DIR",
               defaultValue = "/var/lib/kubelet",
-              description = "The sockets are made below it. Default: ${DEFAULT-VALUE}.")
+              description =
+                  "The kubelet's directory, below which the sockets are created. Default: ${DEFAULT-VALUE}.")
           Path kubelet,
       @Option(
               names = "--origins",
               paramLabel = "DIR",
               defaultValue = "/origins",
-              description = "Holds the origins of caches. Default: ${DEFAULT-VALUE}.")
+              description = "The directory with the origins of caches. Default: ${DEFAULT-VALUE}.")
           Path origins,
       @Option(
               names = "--bucket-secrets",
               paramLabel = "DIR",
               defaultValue = "/bucket-secrets",
-              description = "Holds the secrets of buckets. Default: ${DEFAULT-VALUE}.")
+              description = "The directory with the secrets of buckets. Default: ${DEFAULT-VALUE}.")
           Path secrets,
       @Option(
               names = "--inline-memory",
               paramLabel = "SIZE",
               defaultValue = "1G",
               description =
-                  "The limit of this host's inline volumes together. Default: ${DEFAULT-VALUE}.")
+                  "The maximum total size of this host's inline volumes. Default: ${DEFAULT-VALUE}.")
           String inlineMemory,
       @Mixin Supervised mount)
       throws IOException, InterruptedException {
@@ -160,7 +164,7 @@ public final class CsiCommand implements Runnable {
         () ->
             running
                 .at(options.mountPoint())
-                .orElseThrow(() -> new CommandException("the node has not started: see its pod"))
+                .orElseThrow(() -> new CommandException("the daemon has not started: see its pod"))
                 .control());
   }
 
@@ -211,7 +215,8 @@ public final class CsiCommand implements Runnable {
       sortOptions = false,
       description = {
         "Generate the secret for plain manifests.",
-        "%nKeeps a secret that exists. Refuses while pods run with one that was lost.%n"
+        "%nAn existing secret is kept. The command fails if the secret was lost while pods"
+            + " still run with it.%n"
       },
       footer = {"%nExample:", "  regionfs csi secret"})
   int secret() throws IOException {
@@ -224,7 +229,7 @@ public final class CsiCommand implements Runnable {
       sortOptions = false,
       description = {
         "Unmount on all hosts, and delete all files.",
-        "%nRefuses while pods use volumes.%n"
+        "%nThe command fails while pods use volumes.%n"
       },
       footer = {"%nExample:", "  regionfs csi uninstall --release regionfs"})
   int uninstall(

@@ -57,34 +57,34 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     description = {
       "Mount RegionFS on a directory.",
-      "%nStarts a process that lends this host's memory to the cluster, and returns when"
-          + " the mount is usable. Without --meta, that process also runs the metadata service,"
-          + " and other hosts join with --meta, this host's address and a copy of the secret"
-          + " that it makes. Files survive an"
-          + " unmount. A stale mount, whose process was killed, is replaced.%n"
+      "%nStarts a daemon that lends this host's memory to the cluster, and returns when the"
+          + " mount is usable. Without --meta, the daemon starts a new cluster and also runs its"
+          + " metadata service. Other hosts then join with --meta and this host's address, and"
+          + " need a copy of the secret that the daemon creates. Files survive an unmount. A"
+          + " stale mount, whose daemon was killed, is replaced.%n"
     },
     footer = {
       "%nMount options for -o:",
-      "  allow_other          let other users in; the default for root's mounts",
+      "  allow_other          give other users access; the default for root",
       "  ro, noexec, noatime  as for other filesystems",
       "  suid, dev            allow set-user-id programs, device files; root only",
       "  nonempty             mount on a directory that is not empty",
       "  timeout=SECONDS      stop waiting for an absent host; default: never",
       "  soft, hard           the same as timeout=30, and as no timeout",
       "  size=SIZE            the same as --memory",
-      "  mode=, uid=, gid=    set these of the root directory, which all hosts share",
+      "  mode=, uid=, gid=    mode and owner of the root directory, on all hosts",
       "  replicas=1|2|3       keep new files on this many hosts, unless their",
       "                       directory has its own setting",
-      "  dirsync, sync        commit directory changes before they return;",
+      "  dirsync, sync        commit directory updates before they return;",
       "                       default: within a second",
       "  coherent=MODE        when mappings show changes: at an open, at a lock",
-      "                       and soon after a write (open), also after stores",
-      "                       by passthrough at the home (notify), or only",
+      "                       and soon after a write (open), also after writes",
+      "                       through a passthrough mapping (notify), or only",
       "                       at 'regionfs refresh' (none)",
-      "  twins=SIZE           most memory for copies of pages that programs may",
+      "  twins=SIZE           memory limit for copies of pages that programs may",
       "                       change; the default and the upper limit are half of",
       "                       the free memory, up to 32 times the Java heap",
-      "  restart              if the process crashes, start another one: programs",
+      "  restart              if the daemon crashes, start another one: programs",
       "                       see a pause; needs Linux 6.9",
       "  volumes              for containers: a full quota gives ENOSPC, and only",
       "                       sealed files get passthrough",
@@ -127,19 +127,20 @@ public final class MountCommand implements Callable<Integer> {
       names = "--listen",
       paramLabel = "HOST[:PORT]",
       description =
-          "The address at which other hosts reach this one. The port is for calls, the next"
-              + " port for data. Default: the RDMA device's address with --fabric verbs, else the"
-              + " address that routes to the metadata service, else 127.0.0.1; port 7470, or a free"
-              + " one.")
+          "The address at which other hosts reach this one. The port is for RPCs, and the next"
+              + " port is for data. Default: the RDMA device's address with --fabric verbs, else the"
+              + " address that routes to the metadata service, else 127.0.0.1. The default port is"
+              + " 7470, or a free one if that is in use.")
   private @Nullable String listen;
 
   @Option(
       names = "--memory",
       paramLabel = "SIZE",
       description =
-          "The most memory to lend: 512M, 4G, or 50%% of the host's memory (of the cgroup's limit, if"
-              + " that is lower). Default: half of the free space in the memory directory, or of the"
-              + " cgroup's free memory if that is less.")
+          "The maximum memory to lend: a size such as 512M or 4G, or a share such as 50%%. A"
+              + " share refers to the host's memory, or to the cgroup's limit if that is lower."
+              + " Default: half of the free space in the memory directory, or of the cgroup's free"
+              + " memory if that is less.")
   private @Nullable String memory;
 
   @Option(
@@ -181,8 +182,9 @@ public final class MountCommand implements Callable<Integer> {
       names = "--lanes",
       paramLabel = "1..16",
       description =
-          "Connections to each host over each link. Default: 1 with RDMA; over TCP as the load"
-              + " needs, up to one for 8 processors and 8 on all links together.")
+          "The number of connections per host and link. Default: 1 with RDMA. Over TCP, the"
+              + " number grows with the load, up to one per 8 CPUs, and up to 8 on all links"
+              + " together.")
   private @Nullable Integer lanes;
 
   @Mixin private final FabricOptions fabric = new FabricOptions();
@@ -217,8 +219,8 @@ public final class MountCommand implements Callable<Integer> {
       names = "--http",
       paramLabel = "IP:PORT",
       description =
-          "Serve a web page about the cluster at this address. Its URL has a token, and is"
-              + " printed. Default: no page.")
+          "Serve a web page about the cluster at this address. The page's URL contains an"
+              + " access token, and is printed at the start. Default: no page.")
   private @Nullable String page;
 
   @Option(
@@ -226,7 +228,7 @@ public final class MountCommand implements Callable<Integer> {
       paramLabel = "file|owner",
       description =
           "file: new files live until they are unlinked (default). owner: they are removed"
-              + " when the process that created them ends. The attribute user.regionfs.lifetime"
+              + " when the process that created them exits. The attribute user.regionfs.lifetime"
               + " sets this for one file.")
   private @Nullable String lifetime;
 
@@ -241,8 +243,8 @@ public final class MountCommand implements Callable<Integer> {
   @Option(
       names = "--read-only-host",
       description =
-          "This host can read all files, but changes nothing and lends no memory. The other"
-              + " hosts enforce this.")
+          "This host can read all files, but cannot change anything, and lends no memory. The"
+              + " other hosts enforce this.")
   private boolean readOnlyHost;
 
   @Option(

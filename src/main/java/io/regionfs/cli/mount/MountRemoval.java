@@ -82,7 +82,7 @@ public final class MountRemoval {
         mountPoint
             + " is in use"
             + (users.isEmpty() ? "" : " by " + MountUsers.text(users))
-            + ": end that, or unmount with --lazy");
+            + ": stop that, or unmount with --lazy");
   }
 
   /**

@@ -38,9 +38,9 @@ import picocli.CommandLine.Spec;
     name = "restart",
     sortOptions = false,
     description = {
-      "Restart a mount's process, without unmounting.",
-      "%nA process of the installed version takes over the mount, with its open files, mappings and locks."
-          + " Programs see a short pause. If the new process cannot start, the old one goes on. Needs Linux 6.9.%n"
+      "Restart a mount's daemon, without unmounting.",
+      "%nA daemon of the installed version takes over the mount, with its open files, mappings and locks."
+          + " Programs see a short pause. If the new daemon cannot start, the old one keeps running. Needs Linux 6.9.%n"
     },
     footer = {
       "%nExamples:",
@@ -101,7 +101,7 @@ public final class RestartCommand implements Callable<Integer> {
     RestartMessages.Running now = after.control().ask(ControlCommand.RUNNING);
     if (now.planned() == running.planned()) {
       throw new CommandException(
-          "the new process has failed, and another one has taken over with the former options: see the log in "
+          "the new daemon has failed, and another one has taken over with the former options: see the log in "
               + after.stateDirectory());
     }
     Restarted report = new Restarted(after.mountPoint().toString(), after.pid(), now.version());
@@ -162,6 +162,6 @@ public final class RestartCommand implements Callable<Integer> {
       TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
     }
     throw new CommandException(
-        "no new process answers yet: see the log in " + before.stateDirectory());
+        "no new daemon answers yet: see the log in " + before.stateDirectory());
   }
 }

@@ -19,9 +19,10 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     description = {
       "Create the secret that hosts need to join a cluster.",
-      "%nA host connects only to hosts with the same secret. The first process of a cluster makes"
-          + " the default file if it is missing. Copy the file to all hosts that do not share it. Only"
-          + " its owner may be able to read it.%n"
+      "%nA host connects only to hosts with the same secret. The first process of a cluster"
+          + " creates the default secret file if it is missing. Copy the file to all hosts that"
+          + " do not see it on a shared filesystem. The file must be readable only by its"
+          + " owner.%n"
     },
     commandListHeading = "%nCommands:%n",
     footer = {
@@ -48,7 +49,8 @@ public final class SecretCommand implements Runnable {
       })
   int createForReadOnlyHosts(
       @Parameters(paramLabel = "SECRET", description = "The cluster's secret.") Path secret,
-      @Parameters(paramLabel = "FILE", description = "Must not exist yet.") Path file)
+      @Parameters(paramLabel = "FILE", description = "The file to create. It must not exist yet.")
+          Path file)
       throws IOException {
     SecretFile.createForReadOnlyHosts(secret, file);
     say("secret for read-only hosts in " + file + ": copy it to them, and not the cluster's");
@@ -69,8 +71,8 @@ public final class SecretCommand implements Runnable {
               paramLabel = "FILE",
               arity = "0..1",
               description =
-                  "Must not exist yet. Default: /etc/regionfs/secret for root, else"
-                      + " ~/.config/regionfs/secret.")
+                  "The file to create. It must not exist yet. Default: /etc/regionfs/secret for root,"
+                      + " else ~/.config/regionfs/secret.")
           @Nullable Path given)
       throws IOException {
     DefaultSecret defaults = DefaultSecret.ofThisProcess();

@@ -48,13 +48,13 @@ import picocli.CommandLine.Spec;
     name = "umount",
     sortOptions = false,
     description = {
-      "Unmount RegionFS, and stop its process.",
-      "%nReturns when the process has ended. umount(8), fusermount -u and SIGTERM do the"
-          + " same without waiting. A stale mount, whose process was killed, is cleaned up.",
+      "Unmount RegionFS, and stop its daemon.",
+      "%nReturns when the daemon has exited. umount(8), fusermount -u and SIGTERM do the"
+          + " same without waiting. A stale mount, whose daemon was killed, is cleaned up.",
       "%nThis host's files stay in its memory, and the next mount with the same state"
-          + " directory finds them. Until then, other hosts can use only files that have"
-          + " copies. With 'mount --keep-on-disk' the files are written to disk first; the exit"
-          + " code is 1 if that fails.%n"
+          + " directory finds them. Until then, other hosts can use only those that are"
+          + " replicated. With 'mount --keep-on-disk' the files are written to disk first; the"
+          + " exit code is 1 if that fails.%n"
     },
     footer = {
       "%nExamples:",
@@ -78,7 +78,7 @@ public final class UmountCommand implements Callable<Integer> {
   @Option(
       names = {"-l", "--lazy"},
       description =
-          "Detach the mount even if it is busy, and return at once. The process ends when the"
+          "Detach the mount even if it is busy, and return at once. The daemon exits when the"
               + " last file is closed.")
   private boolean lazy;
 
@@ -198,7 +198,7 @@ public final class UmountCommand implements Callable<Integer> {
     if (node.isEmpty() || !alive) {
       throw new CommandException(
           directory
-              + " has no running process, so its files cannot move: "
+              + " has no running daemon, so its files cannot move: "
               + node.map(Deployments::mountAgain).orElse("mount it again first"));
     }
     String name = node.get().control().ask(ControlCommand.STATUS).node().name();
@@ -276,7 +276,7 @@ public final class UmountCommand implements Callable<Integer> {
             .orElse(
                 "; mount again to use them, or free them: " + CommandHints.command(free.toArray()));
     if (!ended) {
-      say("its process was killed: its files are kept in " + node.memoryDirectory() + way);
+      say("its daemon was killed: its files are kept in " + node.memoryDirectory() + way);
     } else {
       KeptFiles.in(state).ifPresent(kept -> say(kept.text() + MemoryImageStore.text(state) + way));
       LongWork last = LongWork.in(state);

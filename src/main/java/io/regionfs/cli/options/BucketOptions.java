@@ -58,7 +58,7 @@ public class BucketOptions {
   @Option(
       names = "--request-payer",
       paramLabel = "requester",
-      description = "Agree to pay for the requests to a bucket that demands it.")
+      description = "Agree to pay for the requests to a Requester Pays bucket.")
   private @Nullable Payer payer;
 
   enum Style {

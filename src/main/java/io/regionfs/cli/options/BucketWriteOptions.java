@@ -11,8 +11,8 @@ public final class BucketWriteOptions extends BucketOptions {
   @Option(
       names = SINGLE_WRITER,
       description =
-          "Vouch that nobody else persists to this bucket's prefix at the same time. For servers"
-              + " without If-None-Match.")
+          "Promise that nobody else persists to this bucket's prefix at the same time. This is"
+              + " needed for servers that do not support If-None-Match.")
   private boolean singleWriter;
 
   @Override

@@ -17,16 +17,16 @@ public final class DiskCacheOptions {
       names = "--disk-cache",
       paramLabel = "DIR",
       description =
-          "A directory on the host's own disk. What caches load from their origins is also kept"
-              + " there, for later epochs and jobs. Default: only in memory.")
+          "A directory on the host's own disk. Data that caches load from their origins is also"
+              + " kept there, for later epochs and jobs. Default: the data is cached only in memory.")
   private @Nullable Path directory;
 
   @Option(
       names = "--disk-cache-size",
       paramLabel = "SIZE",
       description =
-          "The most to keep in that directory: 500G. Default: half of the space that other files"
-              + " leave.")
+          "The maximum size of the disk cache, such as 500G. Default: half of the disk space"
+              + " that other files do not use.")
   private @Nullable String size;
 
   public boolean isGiven() {

@@ -15,8 +15,8 @@ public final class FurtherAddresses {
       paramLabel = "HOST",
       split = ",",
       description =
-          "Further addresses of this host, with the ports of --listen. Transfers use all"
-              + " links, and calls survive the loss of one. List the networks in the same order on"
+          "Additional addresses of this host, which use the ports of --listen. Transfers use"
+              + " all links, and RPCs survive the loss of one. List the networks in the same order on"
               + " all hosts.")
   private List<String> texts = new ArrayList<>();
 

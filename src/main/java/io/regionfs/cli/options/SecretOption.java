@@ -27,7 +27,8 @@ final class SecretOption {
       description =
           "The cluster's secret. Only hosts that have it can connect. Default:"
               + " $REGIONFS_SECRET_FILE, else /etc/regionfs/secret for root and"
-              + " ~/.config/regionfs/secret for others, which a cluster's first process makes.")
+              + " ~/.config/regionfs/secret for other users. A cluster's first process creates the"
+              + " file at that path.")
   private @Nullable Path given;
 
   @Option(
@@ -40,9 +41,9 @@ final class SecretOption {
   @Option(
       names = "--encrypt",
       description =
-          "Encrypt calls, file bytes and the Raft log with TLS 1.3. Needs the secret, and all"
-              + " hosts must give it. On RDMA devices only the log is encrypted. Default:"
-              + " $REGIONFS_ENCRYPT (yes or no), or no.")
+          "Encrypt RPCs, file data and Raft traffic with TLS 1.3. This needs the secret, and"
+              + " all hosts must give this option. On RDMA devices, only the Raft traffic is"
+              + " encrypted. Default: $REGIONFS_ENCRYPT (yes or no), or no.")
   private boolean encrypt;
 
   private Map<String, String> environment = System.getenv();

@@ -41,7 +41,7 @@ public final class WorkDisplay {
     }
     if (busy && System.nanoTime() - next >= 0) {
       next = System.nanoTime() + NEXT_NANOS;
-      lines.accept("the mount's process " + work.text());
+      lines.accept("the daemon " + work.text());
     }
     return busy;
   }

@@ -40,11 +40,12 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     description = {
       "List the generations that 'persist' has written.",
-      "%nThe newest is last. LOCATION is the directory in TARGET that has all files of the"
-          + " generation, or else the manifest that says where each is. The exit code is 1 if a"
-          + " manifest is damaged. STATE is quiet, final, recent or partial: 'run' prefers the"
-          + " first two. If the next 'run' would not load all of the newest generation, a last line"
-          + " on standard error says what it would load.%n"
+      "%nThe newest generation is last. LOCATION is the directory in TARGET that has all"
+          + " files of the generation, or else the manifest that says where each file is. STATE"
+          + " is quiet, final, recent or partial. Quiet and final generations are consistent, and"
+          + " 'run' prefers them. If the next 'run' would not load all of the newest generation,"
+          + " a last line on standard error says what it would load. The exit code is 1 if a"
+          + " manifest is damaged.%n"
     },
     footer = {"%nExamples:", "  regionfs generations /backup/run7"})
 public final class GenerationsCommand implements Callable<Integer> {
@@ -56,7 +57,8 @@ public final class GenerationsCommand implements Callable<Integer> {
       names = "--resume-from",
       paramLabel = "N",
       description =
-          "First repeat generation N as the newest, so that the next 'run' loads all of it.")
+          "First repeat generation N as a new, newest generation, so that the next 'run' loads"
+              + " all of it.")
   private @Nullable Long resumeFrom;
 
   @Option(

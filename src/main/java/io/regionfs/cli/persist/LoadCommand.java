@@ -79,7 +79,8 @@ public final class LoadCommand implements Callable<Integer> {
       index = "0",
       paramLabel = "ARCHIVE|TARGET",
       description =
-          "An archive, '-' for stdin, or the directory or s3://BUCKET/PREFIX of 'persist'.")
+          "An archive, '-' for stdin, or a target of 'persist': a directory or"
+              + " s3://BUCKET/PREFIX.")
   private String source = "";
 
   @Parameters(index = "1", paramLabel = "DIR", description = "The directory to load into.")

@@ -35,9 +35,10 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     description = {
       "Copy a directory that is in use to a disk or a bucket.",
-      "%nWrites a generation: the state of DIR at one moment, as a crash could have left it."
-          + " Programs do not wait for it, and unchanged files are not sent again. The command"
-          + " returns when the generation is safe. 'load' restores it on any cluster.%n"
+      "%nWrites a generation, which is the state of DIR at one moment, as a crash could"
+          + " have left it. Programs do not wait for the copy, and unchanged files are not sent"
+          + " again. The command returns when the generation is safely stored. 'load' restores it"
+          + " on any cluster.%n"
     },
     footer = {
       "%nExamples:",
@@ -51,47 +52,54 @@ public final class PersistCommand implements Callable<Integer> {
       names = "--every",
       paramLabel = "TIME",
       description =
-          "Go on, and look for changes so often, or at SIGUSR1. SIGINT and SIGTERM end the"
-              + " command after a last generation.")
+          "Keep running, and check for changes at this interval and at each SIGUSR1. At SIGINT"
+              + " or SIGTERM, the command writes a last generation and exits.")
   private @Nullable String every;
 
   @Option(
       names = "--keep",
       paramLabel = "N",
       description =
-          "Keep the newest N generations, and the last two at rest. Default: the target's last value, or 3.")
+          "Keep the newest N generations, and the last two consistent ones. Default: the value"
+              + " last used for this target, or 3.")
   private @Nullable Integer keep;
 
   @Option(
       names = "--exclude",
       paramLabel = "GLOB",
-      description = "Leave out these names, or with a slash these paths in DIR. Can be repeated.")
+      description =
+          "Leave out files and directories with this name. A pattern with a slash matches a"
+              + " path in DIR. Can be repeated.")
   private List<String> excluded = new ArrayList<>();
 
   @Option(
       names = "--force",
       description =
-          "Send all files, even if DIR is empty, or has neither written nor loaded the newest"
-              + " generation. Older generations are then deleted as usual.")
+          "Send all files, even if DIR is empty, or if the newest generation was neither"
+              + " written from DIR nor loaded into it. Older generations are then deleted as usual.")
   private boolean force;
 
   @Option(
       names = "--quiet-time",
       paramLabel = "TIME",
-      description = "A generation is quiet if no large file has changed for so long. Default: 5s.")
+      description =
+          "A generation counts as consistent (state 'quiet') if no large file has changed for"
+              + " this long. Default: 5s.")
   private @Nullable String quietTime;
 
   @Option(
       names = "--marker",
       paramLabel = "GLOB",
       description =
-          "The file that the job writes last in a checkpoint. A generation is quiet at once if no large file has changed since. Can be repeated.")
+          "The file that the job writes last in a checkpoint. A generation counts as consistent"
+              + " at once if no large file has changed after this file. Can be repeated.")
   private List<String> markers = new ArrayList<>();
 
   @Option(
       names = "--assist",
       description =
-          "Until a signal, copy this host's files for each 'persist' and 'load' of DIR and TARGET on another host.")
+          "Help another host: copy this host's files whenever 'persist' or 'load' runs there"
+              + " with the same DIR and TARGET. Runs until it gets a signal.")
   private boolean assist;
 
   @Option(names = "--json", description = "Print one JSON object for each generation.")
@@ -197,7 +205,7 @@ public final class PersistCommand implements Callable<Integer> {
             warn("interrupted: the newest changes are not persisted");
             Runtime.getRuntime().halt(1);
           }
-          warn("writing a last generation; another signal ends the command at once");
+          warn("writing a last generation; another signal stops the command at once");
           schedule.end();
         };
     List.of("INT", "TERM", "HUP").forEach(name -> Signals.register(name, end));

@@ -175,7 +175,7 @@ public final class Schedule implements AutoCloseable {
     output.reports.accept(pass(USUAL_WARNING_PAUSE, "not finished yet", true));
     if (!unread.isEmpty()) {
       throw new CommandException(
-          "%s was not persisted completely: %s lacks the present bytes of %s, which changed whenever it was read: end or pause the program that writes it, or leave it out with %s"
+          "%s was not persisted completely: %s lacks the present bytes of %s, which changed whenever it was read: stop or pause the program that writes it, or leave it out with %s"
               .formatted(directory, target, some(unread), output.excludeOption));
     }
     if (doubt.isPresent()) {

@@ -29,11 +29,11 @@ import picocli.CommandLine.Spec;
     name = "drain",
     sortOptions = false,
     description = {
-      "Move all files and copies off a host.",
+      "Move all files and replicas off a host.",
       "%nUse it before you unmount the host. Programs can use the files during the move."
-          + " The host takes no new files until it mounts again, or until --undo."
-          + " In a cluster of 'up', its metadata replica moves too, which needs ssh to all hosts. If the"
-          + " command is interrupted, run it again.%n"
+          + " The host takes no new files until it mounts again, or until --undo. In a cluster"
+          + " that 'up' has started, the host's metadata replica moves too, which needs ssh to"
+          + " all hosts. If the command is interrupted, run it again.%n"
     },
     footer = {"%nExamples:", "  regionfs drain beta", "  regionfs drain --undo beta"})
 public final class DrainCommand implements Callable<Integer> {

@@ -30,9 +30,9 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     description = {
       "Move files to another host's memory.",
-      "%nPaths stay the same, and programs can use the files during the move. A file"
-          + " stays if a program on its home host has it open with passthrough. Of a file with several parts,"
-          + " only the first part moves.%n"
+      "%nPaths stay the same, and programs can use the files during the move. A file is not"
+          + " moved if a program on its home host has it open with passthrough. If a file has"
+          + " parts on several hosts, only its first part moves.%n"
     },
     footer = {"%nExample:", "  regionfs move --to beta /mnt/regions/run-7"})
 public final class MoveCommand implements Callable<Integer> {

@@ -55,9 +55,9 @@ public final class HostCommand implements Runnable {
       sortOptions = false,
       description = {
         "Remove a host that will not come back.",
-        "%nFirst remove the files whose home it is, and wait until other hosts have"
-            + " replaced its copies. A forgotten host can join again. A host without files is"
-            + " forgotten automatically after a day.%n"
+        "%nFirst remove the files that this host stores as their home, and wait until its"
+            + " replicas have been rebuilt on other hosts. A forgotten host can join again. A host"
+            + " without files is forgotten automatically after a day.%n"
       })
   int forget(
       @Parameters(paramLabel = "NAME", description = "The host's name, as in 'host list'.")

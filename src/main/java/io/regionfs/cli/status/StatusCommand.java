@@ -27,9 +27,9 @@ import picocli.CommandLine.Spec;
     name = "status",
     sortOptions = false,
     description = {
-      "Show whether all is well, and what is stored.",
+      "Show the cluster's health, and what it stores.",
       "%nThe first line is 'All is well' or the number of problems. Each problem is"
-          + " listed with its remedy. Then come this mount's memory, the persisted directories,"
+          + " listed with its fix. Then come this mount's memory, the persisted directories,"
           + " the caches and the hosts.%n"
     },
     footer = {"%nExamples:", "  regionfs status", "  regionfs status --json /mnt/regions"})
@@ -47,7 +47,10 @@ public final class StatusCommand implements Callable<Integer> {
   @Parameters(
       paramLabel = "DIR",
       arity = "0..1",
-      description = "A mount, or a path in it." + ImpliedMount.DEFAULT + " Several are listed.")
+      description =
+          "A mount, or a path in it."
+              + ImpliedMount.DEFAULT
+              + " If there are several mounts, they are listed.")
   private @Nullable Path directory;
 
   @Override

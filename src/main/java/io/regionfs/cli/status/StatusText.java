@@ -34,7 +34,7 @@ public final class StatusText {
     OutputWidth outputWidth = OutputWidth.ofOutput();
     outputWidth.wrap("", verdict(status, troubles.size())).forEach(out::println);
     for (NodeStatus.Trouble trouble : troubles) {
-      line(out, "TROUBLE", TopTable.problem(trouble));
+      line(out, "PROBLEM", TopTable.problem(trouble));
       for (String remedy : TopTable.remedies(trouble)) {
         outputWidth.wrap(" ".repeat(LABEL_COLUMNS) + "-> ", remedy).forEach(out::println);
       }
@@ -124,7 +124,7 @@ public final class StatusText {
 
   private static void details(NodeStatus status, PrintWriter out) {
     NodeStatus.Node node = status.node();
-    line(out, "ports", node.rpcAddress() + " for calls, " + node.dataAddress() + " for data");
+    line(out, "ports", node.rpcAddress() + " for RPCs, " + node.dataAddress() + " for data");
     if (node.secret()) {
       line(
           out,
@@ -149,13 +149,13 @@ public final class StatusText {
       line(out, "huge pages", status.fabric().hugePages());
     }
     FabricText.print(status.fabric(), status.regions(), out);
-    line(out, "data calls", calls(status.homeCalls()));
+    line(out, "data RPCs", calls(status.homeCalls()));
   }
 
   private static String service(NodeStatus.Service metadata) {
     return metadata.reachable()
         ? metadata.leader()
-            + (Boolean.TRUE.equals(metadata.embedded()) ? " (in this mount's process)" : "")
+            + (Boolean.TRUE.equals(metadata.embedded()) ? " (in this mount's daemon)" : "")
             + replicas(metadata)
         : "does not answer: " + metadata.error();
   }
@@ -197,7 +197,7 @@ public final class StatusText {
       return;
     }
     if (copies.held() > 0) {
-      line(out, "copies", CountFormat.format(copies.held()) + " of other hosts' files");
+      line(out, "replicas", CountFormat.format(copies.held()) + " of other hosts' files");
     }
     long files = copies.incompleteFiles();
     if (files > 0) {

@@ -18,10 +18,12 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     description = {
       "Wait until N tasks on any hosts have arrived.",
-      "%nThe file can serve any number of rounds, but always with the same N. Programs in C and"
-          + " Python can join with their barrier at offset 0.",
-      "%nA task that times out, is killed or loses its host breaks the barrier. Then all who wait"
-          + " or come later end with exit code 3. Remove the file to start again.%n"
+      "%nThe file can be used for any number of rounds, but always with the same N."
+          + " Programs in C and Python can take part by using the barrier at offset 0 of the"
+          + " file.",
+      "%nA task that times out, is killed or loses its host breaks the barrier. All tasks"
+          + " that are waiting or arrive later then exit with code 3. Remove the file to start"
+          + " again.%n"
     },
     footer = {
       "%nExamples:",

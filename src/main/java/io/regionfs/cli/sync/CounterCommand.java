@@ -26,9 +26,10 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     description = {
       "Print the next number of a counter that all hosts share.",
-      "%nThe numbers begin with 0, and each is printed once. The counter is the first 8 bytes of"
-          + " the file, in binary. Programs in C and Python can use it as the word at offset 0."
-          + " The command waits only while the file's host does not answer.%n"
+      "%nThe numbers begin with 0, and each is printed once. The counter is the first 8"
+          + " bytes of the file, in binary. Programs in C and Python can use it as the 64-bit"
+          + " counter at offset 0. The command waits only while the file's host does not"
+          + " answer.%n"
     },
     footer = {
       "%nExamples:",
@@ -46,7 +47,8 @@ public final class CounterCommand implements Callable<Integer> {
   @Option(
       names = "--add",
       paramLabel = "N",
-      description = "Take N numbers, and print the first. With 0, only read the counter.")
+      description =
+          "Reserve N consecutive numbers, and print the first. With 0, only read the counter.")
   private long amount = 1;
 
   @Mixin private final TimeoutOption timeout = new TimeoutOption();

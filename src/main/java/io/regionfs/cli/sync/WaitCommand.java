@@ -18,7 +18,7 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     description = {
       "Wait until a counter has reached a number.",
-      "%nOther tasks raise the counter with 'regionfs counter FILE', on any host. The command"
+      "%nOther tasks increment the counter with 'regionfs counter FILE', on any host. The command"
           + " sleeps meanwhile, and does not poll.%n"
     },
     footer = {
@@ -39,7 +39,7 @@ public final class WaitCommand implements Callable<Integer> {
       index = "1",
       arity = "0..1",
       paramLabel = "N",
-      description = "The least value of the counter. Default: 1.")
+      description = "Wait until the counter has at least this value. Default: 1.")
   private long least = 1;
 
   @Mixin private final TimeoutOption timeout = new TimeoutOption();

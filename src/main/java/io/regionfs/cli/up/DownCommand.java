@@ -40,10 +40,11 @@ import picocli.CommandLine.Spec;
     name = "down",
     sortOptions = false,
     description = {
-      "End a filesystem of 'up' on all its hosts, and delete its files.",
-      "%nIt says which files are lost, and on a terminal it asks first. No process, mount, memory or"
-          + " secret is left. The hosts are known in a Slurm job, where 'up' ran, and on the hosts"
-          + " themselves; elsewhere name them all.%n"
+      "Stop a filesystem that 'up' has started, and delete its files.",
+      "%nThe command says which files will be lost, and on a terminal it asks first. It"
+          + " leaves no process, mount, memory or secret on any host. It finds the hosts by"
+          + " itself in a Slurm job, on the host where 'up' ran, and on the cluster's hosts."
+          + " Anywhere else, you must name all hosts.%n"
     },
     footer = {
       "%nExamples:",
@@ -53,8 +54,8 @@ import picocli.CommandLine.Spec;
     })
 public final class DownCommand implements Callable<Integer> {
   static final String DELETE_HELP =
-      "Let the stage-out remove the staged-in files that the job has removed, unless they were"
-          + " changed outside.";
+      "Let the stage-out remove the staged-in files that the job has removed, unless they"
+          + " were changed outside of RegionFS.";
 
   private static final AgentCall.Contents UNKNOWN = new AgentCall.Contents(0, 0, false);
   private static final AgentCall.Contents NONE = new AgentCall.Contents(0, 0, true);

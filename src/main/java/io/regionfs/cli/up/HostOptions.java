@@ -20,14 +20,14 @@ final class HostOptions {
       names = "--hosts",
       paramLabel = "LIST",
       description =
-          "The hosts, as ssh knows them: gpu[01-08],alice@big. Default: those of the Slurm job;"
-              + " for 'run' outside of a job, this host.")
+          "The hosts, as ssh knows them: gpu[01-08],alice@big. Default: the nodes of the Slurm"
+              + " job. Outside of a job, the default of 'run' is this host.")
   private List<String> lists = new ArrayList<>();
 
   @Option(
       names = "--hostfile",
       paramLabel = "FILE",
-      description = "A file with a host on each line. Those of MPI and PBS will do.")
+      description = "A file with one host per line. The host files of MPI and PBS work too.")
   private @Nullable Path hostfile;
 
   @Option(names = "--ssh", description = "Use ssh also inside a Slurm job, instead of srun.")
@@ -36,7 +36,7 @@ final class HostOptions {
   @Option(
       names = "--ssh-config",
       paramLabel = "FILE",
-      description = "The configuration for ssh, as its -F. Default: the user's.")
+      description = "The configuration file for ssh, as for 'ssh -F'. Default: the user's own.")
   private @Nullable Path sshConfig;
 
   @Option(

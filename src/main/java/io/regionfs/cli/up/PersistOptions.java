@@ -36,14 +36,15 @@ final class PersistOptions {
   @Option(
       names = "--persist-every",
       paramLabel = "TIME",
-      description = "Look for changes so often. Default: 1m.")
+      description = "Check for changes at this interval. Default: 1m.")
   private @Nullable String every;
 
   @Option(
       names = "--persist-keep",
       paramLabel = "N",
       description =
-          "Keep so many generations, and the last two at rest. Default: the target's last value, or 3.")
+          "Keep this many generations, and the last two consistent ones. Default: the value"
+              + " last used for the target, or 3.")
   private @Nullable Integer keep;
 
   @Option(
@@ -55,7 +56,9 @@ final class PersistOptions {
   @Option(
       names = "--persist-quiet-time",
       paramLabel = "TIME",
-      description = "A generation is quiet if no large file has changed for so long. Default: 5s.")
+      description =
+          "A generation counts as consistent (state 'quiet') if no large file has changed for"
+              + " this long. Default: 5s.")
   private @Nullable String quietTime;
 
   @Option(
@@ -68,7 +71,9 @@ final class PersistOptions {
       names = "--persist-fallback",
       paramLabel = "TIME",
       description =
-          "After a kill, go back to the last generation at rest, unless files have kept changing for this long. 0: never skip anything. Default: 15m.")
+          "If the previous job's command was killed, load the last consistent generation,"
+              + " unless files had kept changing for this long. With 0, always load all of the newest"
+              + " generation. Default: 15m.")
   private @Nullable String fallback;
 
   @Mixin private final BucketWriteOptions buckets = new BucketWriteOptions();

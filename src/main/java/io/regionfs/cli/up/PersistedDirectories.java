@@ -211,7 +211,7 @@ final class PersistedDirectories implements AutoCloseable {
           doubt
               + (loaded == number
                   ? "leaving that save out"
-                  : "falling back to generation %d, the last at rest".formatted(loaded)));
+                  : "falling back to generation %d, the last consistent one".formatted(loaded)));
       say(
           "skipped %s. Generation %d stays in the target; to take it, end this job and run: %s"
               .formatted(

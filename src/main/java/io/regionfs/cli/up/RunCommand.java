@@ -58,12 +58,12 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     showEndOfOptionsDelimiterInUsageHelp = true,
     description = {
-      "Run a command with a filesystem of its own: up, the command, down.",
-      "%nThe command runs on this host, with $REGIONFS_MOUNT and $REGIONFS_HOSTS, and all words after its"
-          + " name are its own. This host gets a mount too. The command's exit code is"
-          + " that of 'run'. Ctrl-C or SIGTERM ends the command, and --stage-out and --persist still take"
-          + " place. If Slurm ends the job, only --persist does. If"
-          + " 'run' is killed, the command and the filesystem end by themselves.%n"
+      "Start a filesystem, run a command, and stop the filesystem again.",
+      "%nThe command runs on this host, with $REGIONFS_MOUNT and $REGIONFS_HOSTS set. All"
+          + " arguments after its name are passed to it. This host gets a mount too. 'run' exits"
+          + " with the command's exit code. Ctrl-C or SIGTERM stops the command, and --stage-out"
+          + " and --persist still take place. If Slurm ends the job, only --persist takes place."
+          + " If 'run' is killed, the command and the filesystem stop by themselves.%n"
     },
     footer = {
       "%nExamples:",
@@ -98,15 +98,16 @@ public final class RunCommand implements Callable<Integer> {
       names = "--grace",
       paramLabel = "TIME",
       description =
-          "After a signal, give the command and the tasks of its srun so long between SIGTERM and"
-              + " SIGKILL, and as long between Ctrl-C and SIGTERM. Default: 10s.")
+          "How long the command and the tasks of its srun have between SIGTERM and SIGKILL when"
+              + " 'run' gets a signal. After Ctrl-C, 'run' waits equally long before it sends"
+              + " SIGTERM. Default: 10s.")
   private @Nullable String grace;
 
   @Option(
       names = "--requeue",
       description =
-          "Requeue the Slurm job if the command has ended after a warning (SIGTERM, SIGUSR1 or"
-              + " SIGUSR2), or if the filesystem has died.")
+          "Requeue the Slurm job if the command has exited after a warning signal (SIGTERM,"
+              + " SIGUSR1 or SIGUSR2), or if the filesystem has died.")
   private boolean requeue;
 
   @Parameters(
@@ -203,7 +204,7 @@ public final class RunCommand implements Callable<Integer> {
         if (startup.running(survey).isPresent()) {
           throw new CommandException(
               hosts.request().mountPoint()
-                  + " is up already: choose another directory, or end it with 'regionfs down'");
+                  + " is up already: choose another directory, or stop it with 'regionfs down'");
         }
         Startup.Cluster cluster = startup.start(agents, survey, mountsHere);
         agents.reporter().say(cluster.text());
@@ -235,7 +236,7 @@ public final class RunCommand implements Callable<Integer> {
       throws IOException, InterruptedException {
     Consumer<String> onLoss =
         reason -> {
-          say(reason + ", so the filesystem cannot come back: ending the command");
+          say(reason + ", so the filesystem cannot come back: stopping the command");
           jobEnd.onLoss();
         };
     ServiceWatch service = agents.watchService(cluster.plan(), onLoss);

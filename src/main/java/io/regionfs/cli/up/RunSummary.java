@@ -61,7 +61,7 @@ final class RunSummary {
         CompletableFuture.supplyAsync(this::askNode, task -> DaemonThreads.start(task, "summary"))
             .exceptionally(failure -> unknown("internal error: " + failure.getCause()))
             .completeOnTimeout(
-                unknown("this host's node has not answered in time"),
+                unknown("this host's daemon has not answered in time"),
                 PATIENCE.toMillis(),
                 TimeUnit.MILLISECONDS)
             .thenCombine(troubles, (lines, said) -> lines);

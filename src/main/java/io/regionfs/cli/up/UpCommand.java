@@ -30,9 +30,11 @@ import picocli.CommandLine.Spec;
     description = {
       "Mount a new filesystem on several hosts, by ssh or srun.",
       "%nReturns when all hosts see each other's files. The hosts need FUSE. RegionFS is"
-          + " brought along if it is missing, with its package's Java runtime; without one, the"
-          + " hosts need Java 25. If a host fails, nothing is left on any. Run it"
-          + " again to add hosts, or to restart one, also after a reboot. In a Slurm job the filesystem ends with the job.%n"
+          + " copied to hosts that lack it, together with the Java runtime of its package. If the"
+          + " package has no runtime, the hosts need Java 25. If the start fails on one host,"
+          + " nothing is left on any host. Run the command again to add hosts, or to restart a"
+          + " host's daemon, also after a reboot. In a Slurm job, the filesystem ends with the"
+          + " job.%n"
     },
     footer = {
       "%nExamples:",

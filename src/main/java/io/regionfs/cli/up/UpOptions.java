@@ -19,14 +19,15 @@ final class UpOptions {
       names = "--memory",
       paramLabel = "SIZE",
       description =
-          "The most memory that each host lends: 4G, or 50%% of its memory. Default: half of the"
-              + " free space in the memory directory, or of the job's free memory if that is less.")
+          "The maximum memory that each host lends: a size such as 4G, or a share of its memory"
+              + " such as 50%%. Default: half of the free space in the memory directory, or of the"
+              + " job's free memory if that is less.")
   private @Nullable String memory;
 
   @Option(
       names = "--memory-dir",
       paramLabel = "DIR",
-      description = "The tmpfs of that memory. Default: /dev/shm.")
+      description = "A directory on a tmpfs that holds the lent memory. Default: /dev/shm.")
   private @Nullable Path memoryDirectory;
 
   @Mixin private final DiskCacheOptions disk = new DiskCacheOptions();
@@ -55,35 +56,37 @@ final class UpOptions {
       names = "--network",
       paramLabel = "INTERFACE|IP/BITS|all",
       description =
-          "The network to use: ib0, or 10.1.0.0/16. Default: the fastest that connects all hosts,"
-              + " and over TCP all links that are as fast. 'all' takes these with RDMA too.")
+          "The network to use, such as ib0 or 10.1.0.0/16. Default: the fastest network that"
+              + " connects all hosts. Over TCP, all equally fast links are used too. With 'all', they"
+              + " are also used with RDMA.")
   private @Nullable String network;
 
   @Option(
       names = "--fabric",
       paramLabel = "auto|soft|verbs",
-      description = "RDMA (verbs), TCP (soft), or the faster that works (auto, the default).")
+      description = "RDMA (verbs), TCP (soft), or the faster one that works (auto, the default).")
   private FabricRequest.Wish fabric = FabricRequest.Wish.AUTO;
 
   @Option(
       names = "--encrypt",
       description =
-          "Encrypt all traffic between the hosts; it then uses TCP. Default: what"
-              + " $REGIONFS_ENCRYPT says (yes or no), or no.")
+          "Encrypt all traffic between the hosts; it then uses TCP. Default: $REGIONFS_ENCRYPT"
+              + " (yes or no), or no.")
   private boolean encrypt;
 
   @Option(
       names = "--meta-replicas",
       paramLabel = "1|3",
       description =
-          "How many of the first hosts run the metadata service. Three survive the loss of one."
-              + " Default: 3, or 1 for fewer than three hosts.")
+          "The number of metadata replicas, which run on the first hosts. Three replicas"
+              + " survive the loss of one host. Default: 3, or 1 for fewer than three hosts.")
   private @Nullable Integer replicas;
 
   @Option(
       names = "-o",
       paramLabel = "OPTS",
-      description = "Options for each host's mount, as replicas=2: see 'regionfs mount --help'.")
+      description =
+          "Options for each host's mount, such as replicas=2: see 'regionfs mount --help'.")
   private List<String> mountOptions = new ArrayList<>();
 
   /**

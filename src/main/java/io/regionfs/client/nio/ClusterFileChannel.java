@@ -383,7 +383,7 @@ final class ClusterFileChannel extends FileChannel {
     }
     if (!mapMode.equals(MapMode.READ_ONLY) && !mapMode.equals(MapMode.PRIVATE)) {
       throw new UnsupportedOperationException(
-          "stores into a mapping of mode "
+          "writes through a mapping of mode "
               + mapMode
               + " would not reach other hosts: write through the channel, or map the file in a"
               + " mount");

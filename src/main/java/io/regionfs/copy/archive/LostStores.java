@@ -23,10 +23,10 @@ public final class LostStores {
   /** Why a file is marked. */
   public enum Loss {
     REFUSED(
-        "stores into its mapping were lost, as when the memory or a quota is full, or writes that a lost host had buffered: make room, and"
+        "writes through its mapping were lost, as when the memory or a quota is full, or writes that a lost host had buffered: make room, and"
             + " write it anew or remove it; 'sync FILE' accepts it as it is"),
     WITH_HOST(
-        "stores into its mapping may have been lost with a host that had mapped it: write it anew"
+        "writes through its mapping may have been lost with a host that had mapped it: write it anew"
             + " or remove it; 'sync FILE' accepts it as it is");
 
     /** Follows the name of the file. */
@@ -103,7 +103,7 @@ public final class LostStores {
     if (inodes == null) {
       return "";
     }
-    return ("stores into a mapping were lost, as when the memory or a quota is full, or writes that a lost host had buffered, and no program"
+    return ("writes through a mapping were lost, as when the memory or a quota is full, or writes that a lost host had buffered, and no program"
             + " was told before the file was removed or emptied (inode %s), so results may be"
             + " wrong: make room, and run the job again")
         .formatted(some(List.of(new String(inodes, StandardCharsets.UTF_8).split(" "))));

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 public final class TreeLoader implements AutoCloseable {
   private static final int MINE = 0700;
   private static final String OTHER_STRIPES =
-      "it is not striped as it was: stripes need a RegionFS directory, and enough hosts for them and their copies";
+      "it is not striped as it was: stripes need a RegionFS directory, and enough hosts for them and their replicas";
 
   private final int root;
   private final Parents parents;

@@ -61,7 +61,7 @@ public final class Claim implements AutoCloseable {
           return;
         }
         throw new RefusedException(
-            "another job persists to %s (%s): end it first, choose another target, or only read with 'regionfs load'",
+            "another job persists to %s (%s): stop it first, choose another target, or only read with 'regionfs load'",
             target, holder[holder.length - 1].replaceAll("\\p{Cc}", "?"));
       }
       if (System.nanoTime() - deadline > 0) {

@@ -146,7 +146,7 @@ final class GenerationWriter {
   static final class OvertakenException extends IOException {
 
     OvertakenException() {
-      super("another 'persist' keeps writing generations to the target first: end one of the two");
+      super("another 'persist' keeps writing generations to the target first: stop one of the two");
     }
   }
 }

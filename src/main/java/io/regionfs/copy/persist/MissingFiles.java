@@ -228,7 +228,7 @@ final class MissingFiles {
 
   private String whyMissing(int root, String name) {
     if (incomplete.containsKey(name)) {
-      return "it may lack stores of a lost host that had mapped it";
+      return "it may lack writes of a lost host that had mapped it";
     }
     return busy.containsKey(name) && !isLost(name)
         ? "it changes whenever it is read"

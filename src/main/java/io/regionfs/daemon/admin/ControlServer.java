@@ -239,7 +239,7 @@ public final class ControlServer implements AutoCloseable {
       try {
         return CompletableFuture.supplyAsync(() -> reply(line, handlers, timeout -> {}), answering);
       } catch (RejectedExecutionException e) {
-        throw new FsException(Errno.ENXIO, "the node is ending", e);
+        throw new FsException(Errno.ENXIO, "the daemon is stopping", e);
       }
     });
   }

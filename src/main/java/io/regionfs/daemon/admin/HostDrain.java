@@ -62,10 +62,10 @@ public record HostDrain(TreeWalk tree, String host) {
   public void requireEmpty(MoveOutcome outcome, PrintWriter err) {
     if (outcome.copiesLeft() > 0) {
       err.println(
-          CountFormat.of(outcome.copiesLeft(), "copy stays", "copies stay")
+          CountFormat.of(outcome.copiesLeft(), "replica stays", "replicas stay")
               + ", because no other host can take another one: while "
               + host
-              + " is away, these files have one copy fewer");
+              + " is away, these files have one replica fewer");
     }
     outcome.requireSuccess(
         err,

@@ -36,7 +36,7 @@ public record MissingFeature(String name, String cost, String cure) {
       case DROP_ABSENT_NAMES -> "each lookup of a missing name costs a request";
       case DIRECT_MMAP -> "files that can be mapped always use the page cache";
       case PASSTHROUGH -> "local files are slower, and are cached a second time";
-      case RESEND -> "a mount ends with its process";
+      case RESEND -> "a mount ends with its daemon";
       case MAPS_QUERY -> "a file lock may drop the file's cached pages";
       case LARGE_REQUESTS -> "an append from more than 256 pages may be split";
       case AWAITS_WRITEBACK -> "no io_uring, and dropping cached pages takes longer";

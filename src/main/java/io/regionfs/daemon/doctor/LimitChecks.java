@@ -41,7 +41,7 @@ record LimitChecks(ExaminedMachine machine) {
         ? Finding.ok("time limit", "none")
         : Finding.warn(
             "time limit",
-            "the kernel kills the mount's process after " + seconds + " s of processor time",
+            "the kernel kills the daemon after " + seconds + " s of CPU time",
             cure("-t"));
   }
 

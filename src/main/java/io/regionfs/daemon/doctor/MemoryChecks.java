@@ -103,7 +103,7 @@ record MemoryChecks(ExaminedMachine machine) {
         ? Finding.ok("memory limit", found)
         : Finding.warn(
             "memory limit",
-            found + ": little to lend, as the mount's process needs about 200 MiB",
+            found + ": little to lend, as the daemon needs about 200 MiB",
             group.cure(machine.environment())
                 + (machine.isInJob() ? "" : "; docker run --memory=2g"));
   }

@@ -31,7 +31,7 @@ import java.util.stream.Stream;
  */
 record RdmaChecks(ExaminedMachine machine, RdmaDevices devices, Question question) {
   private static final String SETUP =
-      "install a package for this processor; in a clone: scripts/setup, after apt-get install gcc";
+      "install a package for this CPU; in a clone: scripts/setup, after apt-get install gcc";
 
   /** Asks a device for its limits. */
   interface Question {

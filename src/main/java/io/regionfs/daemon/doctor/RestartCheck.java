@@ -12,17 +12,17 @@ record RestartCheck(ExaminedMachine machine, HostFeatures features) {
     if (!features.has(HostFeature.RESEND)) {
       return Finding.warn(
           CHECK,
-          "this kernel cannot pass requests on to another process, so a mount ends with its process",
+          "this kernel cannot pass requests on to another process, so a mount ends with its daemon",
           "'regionfs restart' and -o restart need Linux 6.9");
     }
     for (String program : List.of("sh", "setsid", "setpriv")) {
       if (machine.onPath(program).isEmpty()) {
         return Finding.warn(
             CHECK,
-            program + " is not on the PATH, so a mount ends with its process",
+            program + " is not on the PATH, so a mount ends with its daemon",
             "apt-get install util-linux");
       }
     }
-    return Finding.ok(CHECK, "a mount can outlive its process, unless it uses transport=uring");
+    return Finding.ok(CHECK, "a mount can outlive its daemon, unless it uses transport=uring");
   }
 }

@@ -244,7 +244,7 @@ public final class LentDirectory implements AutoCloseable {
     if (passesThrough) {
       return "by the kernel itself (passthrough)";
     }
-    return "by the mount's process: "
+    return "by the daemon: "
         + (refusal.isEmpty() ? "passthrough needs Linux 6.9 and CAP_SYS_ADMIN" : refusal);
   }
 

@@ -483,7 +483,7 @@ public final class MemoryImageStore implements AutoCloseable {
       LongWork.begin(node.stateDirectory(), text);
       ServiceNotification.busyFor(STEP);
       if (count++ % REPORTS_PER_LOG == 0) {
-        LOG.info("This node {}", text);
+        LOG.info("This daemon {}", text);
       }
     }
   }

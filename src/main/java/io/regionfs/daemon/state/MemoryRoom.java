@@ -88,7 +88,7 @@ record MemoryRoom(long bytes, long sureBytes, boolean ofGroup, String reason, St
                   + SizeFormat.format(group.limitBytes())
                   + ", of which "
                   + SizeFormat.format(Math.max(0, group.usedBytes() - passing - resident))
-                  + " are in use by others, and the mount's process needs "
+                  + " are in use by others, and the daemon needs "
                   + SizeFormat.format(busy),
               group.cure(System.getenv())));
     }
@@ -108,7 +108,7 @@ record MemoryRoom(long bytes, long sureBytes, boolean ofGroup, String reason, St
         Math.max(all - lent, share),
         Math.max(0, all - lent),
         false,
-        "this machine has "
+        "this host has "
             + SizeFormat.format(all)
             + (lent == 0 ? "" : ", of which other mounts lend " + SizeFormat.format(lent)),
         lent == 0 ? "give it more" : "unmount others");

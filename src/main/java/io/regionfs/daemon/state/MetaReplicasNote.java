@@ -40,7 +40,7 @@ public record MetaReplicasNote(NodeOptions options) {
       }
     } catch (IOException e) {
       LOG.warn(
-          "A restart of this node may not find the metadata replicas: {}",
+          "A restart of this daemon may not find the metadata replicas: {}",
           DefaultDirectories.explain(e));
     }
   }

@@ -27,7 +27,7 @@ public record EmptyFiles(OpenInodes inodes, Regions regions) {
       if (e.errno() != Errno.EIO) {
         throw e;
       }
-      LOG.warn("inode {} is made without its copies: {}", file.inode(), e.getMessage());
+      LOG.warn("inode {} is made without its replicas: {}", file.inode(), e.getMessage());
     }
   }
 

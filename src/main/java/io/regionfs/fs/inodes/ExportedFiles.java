@@ -77,7 +77,7 @@ public final class ExportedFiles implements AutoCloseable {
       throw new FsException(Errno.EAGAIN, "process " + pid + " is starting a program: try again");
     }
     if (start == 0) {
-      throw new FsException(Errno.ESRCH, "this node sees no process " + thread);
+      throw new FsException(Errno.ESRCH, "this daemon sees no process " + thread);
     }
     return new ExportingProcess(pid, start);
   }

@@ -50,7 +50,7 @@ public final class LostStoreMarks {
     } catch (FsException e) {
       Pending earlier = pending.putIfAbsent(file, wanted);
       if (earlier == null) {
-        LOG.warn("Inode {} has lost stores, and cannot be marked yet: {}", file, e.getMessage());
+        LOG.warn("Inode {} has lost writes, and cannot be marked yet: {}", file, e.getMessage());
         later.execute(() -> retry(file));
       } else if (mark.blocksFile()) {
         pending.replace(file, wanted);

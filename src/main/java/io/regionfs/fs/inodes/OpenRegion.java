@@ -209,7 +209,7 @@ final class OpenRegion {
 
   FsException lostFailure() {
     return new FsException(
-        Errno.ESTALE, "inode " + id + " was removed or sealed while this node's lease had run out");
+        Errno.ESTALE, "inode " + id + " was removed or sealed while this host's lease had run out");
   }
 
   FsException endedFailure() {

@@ -143,7 +143,7 @@ public final class PassthroughPolicy {
     if (now - warnedAt >= WARNING_PAUSE_NANOS) {
       warnedAt = now;
       LOG.warn(
-          "Further files are opened without passthrough, which is slower: the node may have only {}"
+          "Further files are opened without passthrough, which is slower: the daemon may have only {}"
               + " descriptors. Raise its ulimit -n, or LimitNOFILE in a systemd unit",
           limit);
     }

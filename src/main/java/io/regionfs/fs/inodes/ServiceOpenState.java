@@ -171,7 +171,7 @@ final class ServiceOpenState {
         throw e;
       }
       LOG.warn(
-          "inode {} is gone or sealed since this node's lease ran out: {}", id, e.getMessage());
+          "inode {} is gone or sealed since this host's lease ran out: {}", id, e.getMessage());
       region.lose();
       endLeased();
       end();

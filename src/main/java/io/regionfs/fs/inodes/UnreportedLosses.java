@@ -55,7 +55,7 @@ public record UnreportedLosses(Metadata metadata) {
   public byte[] describe() {
     List<String> files = files();
     if (files.isEmpty()) {
-      throw new FsException(Errno.ENODATA, "all lost stores were reported");
+      throw new FsException(Errno.ENODATA, "all lost writes were reported");
     }
     return String.join(" ", files).getBytes(UTF_8);
   }

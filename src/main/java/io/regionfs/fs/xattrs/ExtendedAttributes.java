@@ -161,7 +161,7 @@ public final class ExtendedAttributes {
       return metadata.xattr(inode, LOST_STORES);
     }
     if (!metadata.mayHaveLostStores()) {
-      throw new FsException(Errno.ENODATA, "no file has lost stores");
+      throw new FsException(Errno.ENODATA, "no file has lost writes");
     }
     return new byte[0];
   }

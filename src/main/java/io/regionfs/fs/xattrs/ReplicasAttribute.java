@@ -57,7 +57,7 @@ final class ReplicasAttribute {
           Errno.EINVAL,
           "the "
               + layout.parts().size()
-              + " parts of the file and their copies need "
+              + " parts of the file and their replicas need "
               + needed
               + " hosts: add hosts, or copy the file into a directory with this attribute");
     }

@@ -181,7 +181,7 @@ final class HostProcesses {
   String tellNode(ClusterPlan plan) {
     Optional<RunningMounts.Entry> node = entry().filter(RunningMounts.Entry::isRunning);
     if (node.isEmpty()) {
-      return "its node has just ended";
+      return "its daemon has just ended";
     }
     List<String> voters =
         plan.replicas().stream()
@@ -280,7 +280,7 @@ final class HostProcesses {
 
   List<NodeStatus.Trouble> troubles() {
     return entry()
-        .orElseThrow(() -> new CommandException("this host has no node"))
+        .orElseThrow(() -> new CommandException("this host has no daemon"))
         .control()
         .ask(ControlCommand.STATUS)
         .trouble();

@@ -79,7 +79,7 @@ record MountProbe(Path mountPoint) {
         return "";
       }
       if (look == WRITER_LOOKS) {
-        return "files in %s are still open for writing: end %s"
+        return "files in %s are still open for writing: stop %s"
             .formatted(mountPoint, MountUsers.text(writers));
       }
       TimeUnit.MILLISECONDS.sleep(LOOK_MILLIS);
@@ -97,7 +97,7 @@ record MountProbe(Path mountPoint) {
       return marked.isEmpty() ? LostStores.unreported(root) : LostStores.text(top + "/", marked);
     } catch (IOException e) {
       checkMounted();
-      return "whether stores into mappings were lost is not known: " + e.getMessage();
+      return "whether writes through mappings were lost is not known: " + e.getMessage();
     } finally {
       LibC.INSTANCE.close(root);
     }

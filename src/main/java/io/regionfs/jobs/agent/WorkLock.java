@@ -63,7 +63,7 @@ public final class WorkLock implements AutoCloseable {
   /** For the user, after {@link #tryLock} has failed. It differs for each holder. */
   public String refusal() throws IOException {
     String text =
-        "another 'regionfs up', 'down', 'drain' or 'run' is using this mount point: wait for it, or end it"
+        "another 'regionfs up', 'down', 'drain' or 'run' is using this mount point: wait for it, or stop it"
             + (Slurm.ownJob().isEmpty()
                 ? ""
                 : ", or give each job its own, such as /tmp/scratch-$SLURM_JOB_ID");

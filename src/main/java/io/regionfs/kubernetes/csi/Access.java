@@ -50,7 +50,7 @@ record Access(long flags, @Nullable Integer group) {
         throw new IllegalArgumentException(
             "a volume cannot have the mount option '"
                 + option
-                + "', only ro, noexec, nosuid and nodev: give others to the node");
+                + "', only ro, noexec, nosuid and nodev: give others to the daemon");
       }
       flags |= flag;
     }

@@ -32,7 +32,7 @@ public record HostMount(Path path, String host, Supplier<ControlClient> control)
         .at(path)
         .filter(MountTable.Mount::isRegionFs)
         .orElseThrow(() ->
-            new CommandException("RegionFS is not mounted on " + host + ": see the node's pod"))
+            new CommandException("RegionFS is not mounted on " + host + ": see the daemon's pod"))
         .device();
   }
 

@@ -127,7 +127,7 @@ final class HomeConnector implements AutoCloseable {
       }
     }
     if (!lock.tryLock(options.attempt().toNanos(), TimeUnit.NANOSECONDS)) {
-      throw new TransferException(Reason.TIMED_OUT, "others still connect to node " + home);
+      throw new TransferException(Reason.TIMED_OUT, "others still connect to host " + home);
     }
     try {
       HomeConnection made = open(node);
@@ -149,7 +149,7 @@ final class HomeConnector implements AutoCloseable {
       return link;
     }
     if (closed) {
-      throw new TransferException(Reason.DISCONNECTED, "this node is shutting down");
+      throw new TransferException(Reason.DISCONNECTED, "this daemon is shutting down");
     }
     if (link != null) {
       link.connection().close();

@@ -161,7 +161,7 @@ public final class HomeRetryExecutor implements AutoCloseable {
     try {
       while (true) {
         if (closed) {
-          throw new FsException(Errno.EIO, "this node has left the cluster");
+          throw new FsException(Errno.EIO, "this host has left the cluster");
         }
         HomeConnection link = null;
         Exception failure;
@@ -188,7 +188,7 @@ public final class HomeRetryExecutor implements AutoCloseable {
           if (link != null && !link.connection().isOpen()) { // a transfer or a change was under way
             unanswered = closedNow(link);
           }
-          throw new FsException(Errno.EINTR, "interrupted while node " + home + " is awaited", e);
+          throw new FsException(Errno.EINTR, "interrupted while host " + home + " is awaited", e);
         }
         if (waiting == null) {
           waiting = new Waiting(home, giveUpAfter);
@@ -337,7 +337,7 @@ public final class HomeRetryExecutor implements AutoCloseable {
           busy
               ? Duration.ofMillis(environment.random().nextInt(BUSY_PAUSE_MILLIS))
               : BACKOFF.pause(retries);
-      environment.sleep(pause, FsException.interruptedWhile("node " + home + " is awaited"));
+      environment.sleep(pause, FsException.interruptedWhile("host " + home + " is awaited"));
       retries++;
     }
   }

@@ -31,7 +31,7 @@ record Displacement(ClusterRegions regions, NodeId self) {
   boolean free(long bytes) {
     Regions local = regions.at(self);
     for (Move move : plan(bytes - local.freeBytes())) {
-      LOG.info("file {} moves to node {}, to make room for an open file", move.file, move.to);
+      LOG.info("file {} moves to host {}, to make room for an open file", move.file, move.to);
       try {
         regions.move(move.file, self, move.to);
       } catch (FsException e) {

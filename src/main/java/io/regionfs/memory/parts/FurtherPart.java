@@ -176,7 +176,7 @@ final class FurtherPart {
       }
       targets.forEach(host -> SizeChange.tryTo(() -> regions.replaceLost(inode, host)));
     }
-    LOG.info("file {} goes on at nodes {} from byte {}", inode, targets, start);
+    LOG.info("file {} goes on at hosts {} from byte {}", inode, targets, start);
     long rest = Region.MAX_SIZE - 1 - start;
     SizeChange.tryTo(() -> file.allocate(FallocateMode.PUNCH_HOLE, start, rest));
   }

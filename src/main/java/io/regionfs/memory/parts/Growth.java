@@ -266,7 +266,7 @@ final class Growth {
     if (to == null || moves >= MOST_MOVES) {
       return false;
     }
-    LOG.info("file {} grows beyond the memory of node {}: it moves to {}", inode, from, to);
+    LOG.info("file {} grows beyond the memory of host {}: it moves to {}", inode, from, to);
     try {
       regions.move(inode, from, to);
       moves++;

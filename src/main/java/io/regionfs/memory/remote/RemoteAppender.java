@@ -288,7 +288,7 @@ final class RemoteAppender {
           transfer ->
               reserved.getRegion() == transfer.region().region()
                   && writer.tryFill(transfer, write))) {
-        throw new FsException(Errno.EAGAIN, "the region has moved, or has just got copies");
+        throw new FsException(Errno.EAGAIN, "the region has moved, or has just got replicas");
       }
     }
 

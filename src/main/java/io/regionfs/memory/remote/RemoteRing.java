@@ -71,7 +71,7 @@ public final class RemoteRing implements AutoCloseable {
       link.connection().executeUninterruptibly(batch, deadline);
     } catch (TransferException e) {
       link.abandon();
-      throw new FsException(Errno.EIO, "node " + host + " was not written: " + e.getMessage(), e);
+      throw new FsException(Errno.EIO, "host " + host + " was not written: " + e.getMessage(), e);
     }
   }
 

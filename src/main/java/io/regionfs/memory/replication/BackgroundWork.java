@@ -35,7 +35,7 @@ final class BackgroundWork implements AutoCloseable {
     } catch (FsException e) {
       LOG.debug("copies are looked after again soon: {}", e.getMessage());
     } catch (RuntimeException e) {
-      LOG.error("copies are looked after again soon", e);
+      LOG.error("replicas are checked again soon", e);
     }
   }
 

@@ -308,7 +308,7 @@ final class Failover implements AutoCloseable {
               if (found == null
                   || !held.becomeCandidate(inode, found)
                   || moving.putIfAbsent(inode, end) != null) {
-                throw new FsException(Errno.ESTALE, "the new home has lost its copy: try again");
+                throw new FsException(Errno.ESTALE, "the new home has lost its replica: try again");
               }
               return found;
             });
@@ -463,14 +463,14 @@ final class Failover implements AutoCloseable {
       }
       throw e;
     }
-    LOG.info("this host has replaced node {} as the home of region {}", backup.home(), inode);
+    LOG.info("this host has replaced host {} as the home of region {}", backup.home(), inode);
     promote(file, backup, null);
   }
 
   /** A first writer that is late would make an empty region there, whose bytes nobody reads. */
   private void fenceLost(InodeId inode, NodeId primary, long version) {
     if (!hosts.tryMakeGiveUp(inode, primary, version)) {
-      throw new FsException(Errno.EBUSY, "node " + primary + " has region " + inode + " again");
+      throw new FsException(Errno.EBUSY, "host " + primary + " has region " + inode + " again");
     }
   }
 

@@ -186,7 +186,7 @@ final class HeldJournal {
         behind = Set.of();
       } catch (FsException e) {
         if (behind.isEmpty()) {
-          LOG.warn("Backups of node {} wait in its journal here: {}", node, e.getMessage());
+          LOG.warn("Backups of host {} wait in its journal here: {}", node, e.getMessage());
         }
         deregister();
         Set<InodeId> files = new HashSet<>();

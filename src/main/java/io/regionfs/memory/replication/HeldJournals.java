@@ -154,7 +154,7 @@ public final class HeldJournals implements AutoCloseable {
 
   private HeldJournal make(NodeId node, long id) {
     if (id <= 0 || node.value() <= 0) {
-      throw new FsException(Errno.EINVAL, "a journal needs a node and an id");
+      throw new FsException(Errno.EINVAL, "a journal needs a host and an id");
     }
     if (closed || !hasRoom()) {
       throw new FsException(Errno.ENOSPC, "this host has no room for backups");

@@ -128,7 +128,7 @@ public final class IncomingReplicas {
     Layout layout = layoutService.attributes(inode).layout();
     if (layout.roleOf(host) != ReplicaSet.Role.PRIMARY) {
       throw new FsException(
-          Errno.ESTALE, "region " + inode + " is at node " + layout.home() + ", not at " + host);
+          Errno.ESTALE, "region " + inode + " is at host " + layout.home() + ", not at " + host);
     }
     LayoutSteps.requireNoOtherPart(layout, layoutService.self(), layout.partOf(host));
   }

@@ -71,7 +71,7 @@ final class InheritedBackups {
           Uninterrupted.run(() -> adopt(host));
         }
       } catch (FsException e) {
-        LOG.info("node {} has no copy of region {} any more: {}", host, inode, e.getMessage());
+        LOG.info("host {} has no replica of region {} any more: {}", host, inode, e.getMessage());
       }
       waiting.remove();
     }
@@ -169,7 +169,7 @@ final class InheritedBackups {
     hosts.withBuffer(buffer -> {
       region.read(offset, length, buffer, ReadSink.into(buffer, length));
       if (backup.appendAt(offset, buffer, 0, length, append.id()) != offset) {
-        throw new FsException(Errno.EIO, "the copy has another size");
+        throw new FsException(Errno.EIO, "the replica has another size");
       }
     });
   }

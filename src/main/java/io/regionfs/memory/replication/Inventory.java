@@ -97,7 +97,7 @@ public final class Inventory implements AutoCloseable {
   public void take() {
     takeAndReport();
     if (!lost.isEmpty()) {
-      LOG.warn("This host has lost its bytes, or its copies, of {} files", lost.size());
+      LOG.warn("This host has lost its bytes, or its replicas, of {} files", lost.size());
     }
   }
 

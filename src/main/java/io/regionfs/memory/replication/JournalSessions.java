@@ -131,7 +131,7 @@ public final class JournalSessions implements JournalBackups, AutoCloseable {
       try {
         var _ = others.ask(host, HomeCall.newBuilder().setJournal(ask).build());
       } catch (FsException e) {
-        LOG.info("Node {} has not sent the journal of the last run: {}", host, e.getMessage());
+        LOG.info("Host {} has not sent the journal of the last run: {}", host, e.getMessage());
         all = false;
       }
     }

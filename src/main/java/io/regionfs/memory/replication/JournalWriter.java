@@ -152,7 +152,7 @@ final class JournalWriter {
         try {
           send(takeWaiting());
         } catch (FsException e) {
-          LOG.info("Node {} has no copy of the journal any more: {}", host, e.getMessage());
+          LOG.info("Host {} has no copy of the journal any more: {}", host, e.getMessage());
           ended = true;
         }
       }
@@ -176,7 +176,7 @@ final class JournalWriter {
       kept = Uninterrupted.get(() -> others.ask(host, trim)).getOffset();
     }
     if (next - kept > JournalRing.RING_BYTES) {
-      LOG.info("The journal's ring at node {} is full", host);
+      LOG.info("The journal's ring at host {} is full", host);
       ended = true;
     } else {
       ring.write(arrived, bytes);

@@ -150,7 +150,7 @@ record LayoutSteps(LayoutService homes) {
         layout -> {
           if (layout.roleOf(self) != ReplicaSet.Role.IN_SYNC
               || !ownPart(layout).primary().equals(primary)) {
-            throw new FsException(Errno.ESTALE, "the copy at node " + self + " is old");
+            throw new FsException(Errno.ESTALE, "the replica at host " + self + " is old");
           }
           if (fenceLost != null) {
             fenceLost.accept(layout.version() + 1);
@@ -193,7 +193,7 @@ record LayoutSteps(LayoutService homes) {
 
   private Layout asPrimary(Layout layout, UnaryOperator<ReplicaSet> change) {
     if (!isPrimaryIn(layout)) {
-      throw new FsException(Errno.ESTALE, "the file is not at node " + homes.self());
+      throw new FsException(Errno.ESTALE, "the file is not at host " + homes.self());
     }
     return layout.withPart(layout.partOf(homes.self()), change.apply(ownPart(layout)));
   }

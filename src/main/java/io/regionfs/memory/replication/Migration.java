@@ -104,11 +104,11 @@ final class Migration {
     } catch (InterruptedException e) {
       result.setErrno(Errno.EINTR.code()).setDetail("the target is being unmounted");
     } catch (FsException e) {
-      LOG.info("region {} stays at node {}: {}", inode, from, e.getMessage());
+      LOG.info("region {} stays at host {}: {}", inode, from, e.getMessage());
       result.setErrno(e.errno().code()).setDetail(e.detail());
       abort();
     } catch (RuntimeException e) {
-      LOG.error("region {} was not taken over from node {}", inode, from, e);
+      LOG.error("region {} was not taken over from host {}", inode, from, e);
       result.setErrno(Errno.EIO.code()).setDetail("the new home failed; its log says why");
     } finally {
       ended.complete(null);
@@ -162,7 +162,7 @@ final class Migration {
     if (!layout.hasSeveralParts() && layout.part(0).lacksReplicas()) {
       return 0; // a small backup is not in the layout until it is in sync
     }
-    throw new FsException(Errno.ESTALE, "the file is not at node " + from);
+    throw new FsException(Errno.ESTALE, "the file is not at host " + from);
   }
 
   private long attempt(int part, boolean promotes) {

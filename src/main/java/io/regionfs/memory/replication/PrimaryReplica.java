@@ -327,7 +327,7 @@ public final class PrimaryReplica implements ChangeOrder {
       hosts.markUnchecked(inode);
       requireHome();
       if (!isInUse()) {
-        throw new FsException(Errno.EAGAIN, "region " + inode + " has no copies any more");
+        throw new FsException(Errno.EAGAIN, "region " + inode + " has no replicas any more");
       }
       return action.get();
     } finally {
@@ -418,7 +418,7 @@ public final class PrimaryReplica implements ChangeOrder {
 
   private void giveUp(Backup backup, FsException why) {
     LOG.warn(
-        "node {} has no copy of region {} any more: {}", backup.host(), inode, why.getMessage());
+        "host {} has no replica of region {} any more: {}", backup.host(), inode, why.getMessage());
     backup.failed(why);
     giveUp(List.of(backup));
   }
@@ -602,7 +602,7 @@ public final class PrimaryReplica implements ChangeOrder {
           backups.stream().filter(Backup::isInSync).toList(),
           backup -> {
             if (backup.appendAt(end, buffer, 0, length, id) != end) {
-              throw new FsException(Errno.EIO, "the copy has another size");
+              throw new FsException(Errno.EIO, "the replica has another size");
             }
           });
       at(

@@ -36,7 +36,7 @@ record ReplicaComparison(
     primary.inOrder(() -> {
       different.retainAll(primary.backups());
       if (!different.isEmpty()) {
-        LOG.error("region {} differs from copies at other hosts; they are made anew", inode);
+        LOG.error("region {} differs from its replicas at other hosts; they are rebuilt", inode);
         primary.giveUp(List.copyOf(different));
         primary.reportBackups();
       }

@@ -415,7 +415,7 @@ public final class Replicator implements LentMemory.Replication, AutoCloseable {
     if (primary == null) {
       throw region.slot().isDirect()
           ? new FsException(Errno.EBUSY, "programs of its host have the file open")
-          : new FsException(Errno.EAGAIN, "region " + inode + " cannot get copies now");
+          : new FsException(Errno.EAGAIN, "region " + inode + " cannot get replicas now");
     }
     primary.want(number);
     keepLater(inode, number);

@@ -217,7 +217,8 @@ final class Resync {
         }
         throw why != null && why.errno() == Errno.ENOSPC
             ? new FsException(Errno.ENOSPC, "the other host has no room for it", why)
-            : new FsException(Errno.ESTALE, "the other host has lost its copy, or does not answer");
+            : new FsException(
+                Errno.ESTALE, "the other host has lost its replica, or does not answer");
       }
       return TakeOverProgress.newBuilder()
           .setCopied(its.copiedBytes())
@@ -241,7 +242,7 @@ final class Resync {
    */
   void requireFilledFor(NodeId host) {
     if (backupAt(host) == null || unfilled() != null) {
-      throw new FsException(Errno.ESTALE, "the file's copies have changed meanwhile");
+      throw new FsException(Errno.ESTALE, "the file's replicas have changed meanwhile");
     }
   }
 

@@ -197,7 +197,7 @@ public final class WriteLeaseHolder {
     try {
       complete = Uninterrupted.get(() -> hosts.recall(inode, now));
     } catch (FsException e) {
-      LOG.warn("node {} cannot write to region {} any more: {}", now.host, inode, e.getMessage());
+      LOG.warn("host {} cannot write to region {} any more: {}", now.host, inode, e.getMessage());
     }
     end(complete);
   }

@@ -373,7 +373,7 @@ final class DataCalls {
   private static <T> T underLease(LentRegion region, long lease, Supplier<T> call) {
     PrimaryReplica primary = PrimaryReplica.of(region);
     if (primary == null) {
-      throw new FsException(Errno.ESTALE, "the region has no copies any more");
+      throw new FsException(Errno.ESTALE, "the region has no replicas any more");
     }
     return primary.writer().call(lease, call);
   }
@@ -475,7 +475,7 @@ final class DataCalls {
     if (call.hasAppendAt()
         && call.getAppendAt() != region.slot().size()
         && region.changes().appends().find(id) == null) {
-      throw new FsException(Errno.EIO, "the copy has another size");
+      throw new FsException(Errno.EIO, "the replica has another size");
     }
     if (id != 0 && call.getUnansweredNanos() > 0) {
       long sentAt = memory.environment().nanos() - call.getUnansweredNanos();

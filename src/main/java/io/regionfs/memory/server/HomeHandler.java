@@ -94,7 +94,7 @@ public final class HomeHandler implements RpcHandler, AutoCloseable {
     Supplier<Replicator> replication =
         () -> {
           if (replicator == null) {
-            throw new FsException(Errno.EOPNOTSUPP, "this host cannot make copies or move files");
+            throw new FsException(Errno.EOPNOTSUPP, "this host cannot make replicas or move files");
           }
           return replicator;
         };

@@ -56,7 +56,7 @@ final class RangeCopies {
       return copy(source, target, ask, buffer);
     } catch (FsException e) {
       if (e.errno() == Errno.ETIMEDOUT || e.errno() == Errno.EINTR) {
-        throw new FsException(Errno.EOPNOTSUPP, "node " + ask.getHome() + " is not reached", e);
+        throw new FsException(Errno.EOPNOTSUPP, "host " + ask.getHome() + " is not reached", e);
       }
       throw e;
     }

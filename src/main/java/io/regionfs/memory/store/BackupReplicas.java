@@ -101,7 +101,7 @@ public final class BackupReplicas {
     return underLock(() -> {
       Held now = copies.get(inode);
       if (now != null && !now.equals(seen)) {
-        throw new FsException(Errno.EAGAIN, "the copy of region " + inode + " has just changed");
+        throw new FsException(Errno.EAGAIN, "the replica of region " + inode + " has just changed");
       }
       return change.get();
     });
@@ -113,7 +113,7 @@ public final class BackupReplicas {
   public LentRegion find(InodeId inode, long number) {
     Held held = copies.get(inode);
     if (held == null || held.region.slot().copyNumber() != number) {
-      throw new FsException(Errno.EIO, "there is no such copy of region " + inode);
+      throw new FsException(Errno.EIO, "there is no such replica of region " + inode);
     }
     return held.region;
   }
@@ -177,7 +177,7 @@ public final class BackupReplicas {
     long size = ask.getSize();
     Held held = copies.get(inode);
     if (held == null) {
-      throw new FsException(Errno.EIO, "there is no copy of region " + inode);
+      throw new FsException(Errno.EIO, "there is no replica of region " + inode);
     }
     if (isCandidate(inode)) {
       throw new FsException(Errno.EAGAIN, "this host may be the home of region " + inode);

@@ -91,7 +91,7 @@ public final class CleanerWatch implements BackingFiles.Watch, AutoCloseable {
     try {
       boolean renewed = directory.renewIfRemoved();
       if (slots.renewIfRemoved() || renewed) {
-        LOG.warn("Another program has removed the node's own files in {}", directory.path());
+        LOG.warn("Another program has removed the daemon's own files in {}", directory.path());
         sweep.runWithin(Duration.ZERO);
       }
       trouble = "";
@@ -137,8 +137,8 @@ public final class CleanerWatch implements BackingFiles.Watch, AutoCloseable {
     int count = lost.isEmpty() ? 0 : memory.giveUp(lost);
     if (count > 0) {
       LOG.warn(
-          "Another program has removed the memory of {} files or copies from {}. 'regionfs find --lost'"
-              + " lists the files without another copy. Keep cleaners out of that directory:"
+          "Another program has removed the memory of {} files or replicas from {}. 'regionfs find --lost'"
+              + " lists the files without another replica. Keep cleaners out of that directory:"
               + " 'regionfs doctor' checks systemd-logind",
           count,
           memory.directory().path());

@@ -641,7 +641,7 @@ public final class LentMemory implements Regions {
   public void keepCopies(InodeId inode, NodeId home, int wanted) {
     Replication now = replication;
     if (now == null) {
-      throw new FsException(Errno.EOPNOTSUPP, "this host cannot make copies");
+      throw new FsException(Errno.EOPNOTSUPP, "this host cannot make replicas");
     }
     now.keep(inode, wanted);
   }
@@ -662,7 +662,7 @@ public final class LentMemory implements Regions {
   public void makeBackup(InodeId inode, long number, NodeId primary, @Nullable LentRegion stale) {
     checkInode(inode);
     if (closed || number == 0) {
-      throw new FsException(Errno.EIO, "no copy can be made now");
+      throw new FsException(Errno.EIO, "no replica can be made now");
     }
     if (draining) {
       throw new FsException(Errno.ENOSPC, "the other host is being drained");

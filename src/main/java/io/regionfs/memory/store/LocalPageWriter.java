@@ -40,7 +40,7 @@ public final class LocalPageWriter {
     long end = lentSlot.withAllowance(() -> tryLockToOverwrite(from, offset + changed.last()));
     try {
       if (number != 0 && number != slot.copyNumber()) {
-        throw new FsException(Errno.EAGAIN, "the copy has just got another number");
+        throw new FsException(Errno.EAGAIN, "the replica has just got another number");
       }
       if (from < end) {
         memory

@@ -309,7 +309,7 @@ public final class RegionChanges {
     appends.changing().lock();
     try {
       if (number != region.slot().copyNumber() || region.lentSlot().hasEnded()) {
-        throw new FsException(Errno.EIO, "the copy has just changed hands");
+        throw new FsException(Errno.EIO, "the replica has just changed hands");
       }
       change.run();
     } finally {

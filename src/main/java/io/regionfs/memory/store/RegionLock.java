@@ -261,7 +261,7 @@ final class RegionLock {
   }
 
   private FsException isMoving() {
-    return new FsException(Errno.EAGAIN, "region " + inode + " moves, or has just got copies");
+    return new FsException(Errno.EAGAIN, "region " + inode + " moves, or has just got replicas");
   }
 
   /** As {@link #exclusiveForSlot}, but returns false if the region is gone. */

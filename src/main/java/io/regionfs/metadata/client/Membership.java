@@ -285,7 +285,7 @@ public final class Membership implements AutoCloseable {
     }
     long refused = environment.nanos();
     if (isToldToWait(answer)) {
-      LOG.info("Waiting for the end of an earlier process of this node");
+      LOG.info("Waiting for the end of an earlier daemon of this host");
     }
     while (isToldToWait(answer) && environment.nanos() - refused < ADMISSION_DEADLINE.toNanos()) {
       environment.sleep(ADMISSION_PAUSE, FsException.interruptedWhile("joining the cluster"));

@@ -571,7 +571,7 @@ public final class MetadataClient implements Metadata {
   public ClusterNode node(NodeId id) {
     ClusterNode node = known.find(id);
     if (node == null) {
-      throw new FsException(Errno.EIO, "node " + id + " is not known");
+      throw new FsException(Errno.EIO, "host " + id + " is not known");
     }
     return node;
   }

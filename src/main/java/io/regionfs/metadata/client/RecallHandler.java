@@ -64,7 +64,7 @@ public final class RecallHandler implements RpcHandler, AutoCloseable {
         executor.execute(() -> answer(request.getRecall(), responder));
       }
     } catch (RejectedExecutionException e) {
-      responder.reply(ErrorReplies.of(Errno.EAGAIN, "this node ends"));
+      responder.reply(ErrorReplies.of(Errno.EAGAIN, "this daemon is stopping"));
     }
   }
 

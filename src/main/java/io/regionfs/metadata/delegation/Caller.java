@@ -32,7 +32,7 @@ final class Caller {
     long left = brief ? BRIEF_NANOS - (now - start) : Long.MAX_VALUE;
     if (left <= 0) {
       throw new FsException(
-          Errno.ETIMEDOUT, "the metadata service has not committed this node's commands");
+          Errno.ETIMEDOUT, "the metadata service has not committed this host's commands");
     }
     return left;
   }

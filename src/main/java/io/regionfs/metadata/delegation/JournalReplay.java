@@ -98,7 +98,7 @@ public final class JournalReplay {
       }
       if (service.environment().nanos() - start >= patienceNanos) {
         LOG.warn(
-            "Nodes {} do not send their copy of this node's journal: going on without it", hosts);
+            "Hosts {} do not send their copy of this host's journal: going on without it", hosts);
         break;
       }
     }

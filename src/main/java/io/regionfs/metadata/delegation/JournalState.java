@@ -303,7 +303,7 @@ final class JournalState {
         && !isVoid(position)) {
       throw new FsException(
           Errno.EIO,
-          "the service has released this node's directories, and its last changes are lost: see the node's log");
+          "the service has released this host's directories, and its last changes are lost: see the daemon's log");
     }
     return !isPending(position);
   }
@@ -545,14 +545,14 @@ final class JournalState {
 
   /** What the service has not committed stays in the files. */
   void end() {
-    endWith(new FsException(Errno.ENOTCONN, "this node ends"));
+    endWith(new FsException(Errno.ENOTCONN, "this daemon is stopping"));
   }
 
   void end(Exception cause) {
     LOG.error("The journal of delegated directories failed", cause);
     endWith(
         new FsException(
-            Errno.EIO, "the journal of delegated directories failed: restart the node", cause));
+            Errno.EIO, "the journal of delegated directories failed: restart the daemon", cause));
   }
 
   private void endWith(FsException reason) {

@@ -243,7 +243,7 @@ final class RefusedJournal {
       if (change != null) {
         LOG.error(
             "{} directories were released, so a change {}: {}",
-            byBackup ? "Another node's" : "This node's",
+            byBackup ? "Another host's" : "This host's",
             fate,
             change);
       }

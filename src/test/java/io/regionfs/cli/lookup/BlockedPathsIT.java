@@ -93,7 +93,7 @@ class BlockedPathsIT extends SharedCluster {
   @Test
   void otherCommandsDoTheRestAndFail() throws Exception {
     assertThat(incomplete("du", root())).contains("rest");
-    assertThat(incomplete("check", root())).doesNotContain("all copies");
+    assertThat(incomplete("check", root())).doesNotContain("all replicas");
     assertListed(incomplete("balance", "--json", root()));
     assertListed(incomplete("evict", "--json", root()));
     Path here = root().resolve("rest/below/here");

@@ -196,7 +196,7 @@ class MetaIT {
     Polling.awaitPassed(() -> {
       assertThat(meta("status", "--verify").out())
           .contains("3 replicas are equal")
-          .doesNotContain("no member", "TROUBLE");
+          .doesNotContain("no member", "PROBLEM");
       assertThat(JsonFields.list(status(), "replicas")).extracting("id").containsExactly(ids);
     });
   }

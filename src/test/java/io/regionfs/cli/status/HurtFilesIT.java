@@ -36,7 +36,7 @@ class HurtFilesIT {
           .contains("1 file has its bytes in this host's memory");
       assertThat(cluster.status(1).get("hurtFiles")).isEqualTo(hurt(2, 1, 0));
       assertThat(cluster.regionfs("status", here).succeeded().out())
-          .containsPattern("TROUBLE: +\\S+ is down: 1 file cannot be read");
+          .containsPattern("PROBLEM: +\\S+ is down: 1 file cannot be read");
       assertThat(cluster.regionfs("find", "--away", here).succeeded().out().lines())
           .containsExactly(here.resolve("single").toString());
 
@@ -48,7 +48,7 @@ class HurtFilesIT {
       assertThat(cluster.counter(2, "copies", "held")).isEqualTo(2);
       try (var empty = Files.newOutputStream(safe.resolve("empty so far"))) {
         assertThat(cluster.regionfs("check", here).succeeded().out())
-            .startsWith("3 files with copies");
+            .startsWith("3 files with replicas");
       }
 
       Files.delete(here.resolve("single"));

@@ -67,7 +67,7 @@ class StatusTextTest {
             ", \"trouble\": [{\"host\": \"b\", \"text\": \"is down\", \"cure\": \"mount\"}]");
     assertThat(lines.get(0)).startsWith("1 problem: 1 of 2 hosts up");
     assertThat(lines.subList(1, 3))
-        .containsExactly("TROUBLE:    b is down", "            -> mount");
+        .containsExactly("PROBLEM:    b is down", "            -> mount");
   }
 
   @Test
@@ -75,9 +75,9 @@ class StatusTextTest {
     String json = STATUS.formatted(true, "");
     assertThat(String.join("\n", print(json, false)))
         .contains("/mnt/a (process 0)", "lent here:")
-        .doesNotContain("747", "access:", "requests:", "data calls:");
+        .doesNotContain("747", "access:", "requests:", "data RPCs:");
     assertThat(String.join("\n", print(json, true)))
-        .contains("/mnt/a (process 0)", "10.0.0.1:7471", "access:", "requests:", "data calls:");
+        .contains("/mnt/a (process 0)", "10.0.0.1:7471", "access:", "requests:", "data RPCs:");
   }
 
   @Test

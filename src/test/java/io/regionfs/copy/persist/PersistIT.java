@@ -181,7 +181,7 @@ class PersistIT {
           hosts.on("gpu01", job + "job 'ls; getfattr --only-values -n user.regionfs.home 1/shard'");
       assertThat(third.succeeded().out()).isEqualTo("1\ngpu02");
       assertThat(third.err())
-          .contains("skipped 1 file: 2/shard", "--resume-from", "the last at rest")
+          .contains("skipped 1 file: 2/shard", "--resume-from", "the last consistent one")
           .doesNotContain("copied through");
       assertThat(hosts.traces()).isEmpty();
     }

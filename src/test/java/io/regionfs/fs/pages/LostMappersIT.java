@@ -94,7 +94,7 @@ class LostMappersIT {
 
       onHost1(cluster, "dd of=job/buffer count=0 conv=notrunc,fsync").succeeded();
       Shell.Result saved = cluster.shell.regionfsInThisJvm("save", job, outside.resolve("tar"));
-      assertThat(saved.err()).contains("buffer: it is missing: stores into its mapping may");
+      assertThat(saved.err()).contains("buffer: it is missing: writes through its mapping may");
       onHost1(cluster, "cd job; rm cached unmapped weights; ! sync buffer && sync buffer")
           .succeeded();
       cluster.shell.regionfsInThisJvm("persist", job, target).succeeded();

@@ -108,7 +108,7 @@ class LostStoresIT extends SharedCluster {
           assertThat(outside.resolve("array")).hasSameBinaryContentAs(outside.resolve("plain"));
         } else {
           assertThat(saved.exit()).isOne();
-          assertThat(saved.err()).contains("array: it is missing: stores into its mapping");
+          assertThat(saved.err()).contains("array: it is missing: writes through its mapping");
           assertThat(trouble()).contains("/" + ending + "/array");
         }
       } finally {

@@ -129,10 +129,10 @@ class HomeConnectorTest {
   void aHostAtTheAddressOfAnotherIsNotUsed() throws IOException {
     assertThatThrownBy(connector(member("ours", 3, 1), 2, memory)::link)
         .isInstanceOf(TransferException.class)
-        .hasMessageContaining("another host has the address of node 2");
+        .hasMessageContaining("another host has the address of host 2");
     assertThatThrownBy(connector(member("theirs", 3, 1), 1, memory)::link)
         .isInstanceOf(TransferException.class)
-        .hasMessageContaining("another host has the address of node 1");
+        .hasMessageContaining("another host has the address of host 1");
   }
 
   @Test

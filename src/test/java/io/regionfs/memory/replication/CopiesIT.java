@@ -35,7 +35,7 @@ class CopiesIT {
     return cluster
         .regionfs("region", file)
         .out()
-        .matches("(?s).*copies: +\\S+; asked for on 2 hosts.*");
+        .matches("(?s).*replicas: +\\S+; 2 requested, counting the home.*");
   }
 
   private static String homeOf(ClusterFixture cluster, Path file)
@@ -79,7 +79,7 @@ class CopiesIT {
       assertThat(Files.readAllLines(elsewhere.resolve("log"))).hasSize(Integer.parseInt(lines));
       assertThat(homeOf(cluster, elsewhere.resolve("log"))).isNotEqualTo(first);
       Shell.Result checked = cluster.regionfs("check", elsewhere);
-      assertThat(checked.out()).contains("22 files with copies");
+      assertThat(checked.out()).contains("22 files with replicas");
       await("there are two again", () -> hasACopy(cluster, elsewhere.resolve("numbers")));
       cluster.regionfs("check", elsewhere.resolve("numbers")).succeeded();
 

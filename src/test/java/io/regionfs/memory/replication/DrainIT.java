@@ -118,7 +118,7 @@ class DrainIT extends SharedCluster {
     cluster.exec(3, "setfattr", "-n", "user.regionfs.replicas", "-v", 2, two).succeeded();
     assertThat(cluster.regionfs("region", two).out()).contains("host-1; asked for");
 
-    assertThat(drain().err()).contains("1 copy stays");
+    assertThat(drain().err()).contains("1 replica stays");
 
     assertThat(cluster.regionfs("region", two).out()).contains("host-3; asked for");
     assertThat(cluster.counter(1, "regions", "own")).isZero();

@@ -58,12 +58,12 @@ class FullDiskIT {
         .hasMessageContaining("No space left");
     assertThat(mnt.resolve("before")).isEmptyDirectory();
     Files.delete(mnt.resolve("before"));
-    assertThat(mounts.regionfs("status", mnt).succeeded().out()).contains("TROUBLE");
+    assertThat(mounts.regionfs("status", mnt).succeeded().out()).contains("PROBLEM");
     Object trouble = JsonFields.map(mounts.status(mnt), "metadata").get("trouble");
     assertThat(trouble).asString().contains("replica 1").isNotEqualTo("");
     Files.delete(filler);
     await("it goes on by itself", () -> tryToMake(mnt.resolve("after")));
-    assertThat(mounts.regionfs("status", mnt).succeeded().out()).doesNotContain("TROUBLE");
+    assertThat(mounts.regionfs("status", mnt).succeeded().out()).doesNotContain("PROBLEM");
     mounts.regionfs("umount", mnt).succeeded();
   }
 

@@ -162,7 +162,7 @@ public final class MemoryWatch implements AutoCloseable {
         }
         watch();
       } catch (RuntimeException | OutOfMemoryError e) { // as when no thread can start
-        LOG.warn("A cache does not give way to programs now", e);
+        LOG.warn("A cache cannot be evicted for programs now", e);
         round.runWithin(AFTER_FAILURE);
       }
     }

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 record LostFile(InodeId inode) implements OpenFile {
   private FsException lost() {
     return new FsException(
-        Errno.ESTALE, "inode " + inode + " has ended while the node was restarted");
+        Errno.ESTALE, "inode " + inode + " has ended while the daemon was restarted");
   }
 
   @Override

@@ -26,9 +26,9 @@ final class WordErrors {
     Errno errno = failure.errno();
     if (errno == Errno.ECONNRESET
         || (errno == Errno.EOPNOTSUPP && loggedReasons.add(failure.detail()))) {
-      LOG.warn("An operation on a word fails: {}", failure.detail());
+      LOG.warn("An atomic operation or a wait fails: {}", failure.detail());
     } else {
-      LOG.debug("An operation on a word fails: {}", failure.getMessage());
+      LOG.debug("An atomic operation or a wait fails: {}", failure.getMessage());
     }
     return switch (errno) {
       case ENXIO -> Errno.EINVAL;

@@ -155,7 +155,8 @@ public final class BackingFiles {
   /** Gives the file its final length and time, and makes it read-only until it is deleted. */
   public void freeze(InodeId inode, long length, Instant modified) {
     if (!canFreeze()) {
-      throw new FsException(Errno.ENFILE, "the node has too few descriptors: raise its ulimit -n");
+      throw new FsException(
+          Errno.ENFILE, "the daemon has too few descriptors: raise its ulimit -n");
     }
     int fd = open(inode);
     frozen.put(inode, fd);
@@ -457,7 +458,7 @@ public final class BackingFiles {
       // Not EMFILE, which would blame the limit of the program.
       case ENFILE ->
           new FsException(
-              errno, detail + ": the node has no descriptors left; raise its ulimit -n");
+              errno, detail + ": the daemon has no descriptors left; raise its ulimit -n");
       // All other errors of tmpfs are not the caller's mistake.
       default -> new FsException(Errno.EIO, detail);
     };

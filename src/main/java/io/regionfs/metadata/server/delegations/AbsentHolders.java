@@ -113,7 +113,7 @@ public final class AbsentHolders {
 
   private void release(int node) {
     LOG.warn(
-        "Node {} ({}) has been away for {} s: releasing its directories without its last changes",
+        "Host {} ({}) has been away for {} s: releasing its directories without its last changes",
         node,
         term.names().nodes().nameOf(node),
         releaseAfter.toSeconds());

@@ -192,14 +192,14 @@ final class Outbox {
 
   private boolean isAccepted(Reply answer) {
     if (answer.getErrno() != 0) {
-      LOG.warn("Node {} refuses a recall: {}", node, answer.getDetail());
+      LOG.warn("Host {} refuses a recall: {}", node, answer.getDetail());
     }
     return answer.getErrno() == 0;
   }
 
   private void onOutcome(@Nullable Boolean answered, @Nullable Throwable failure) {
     if (failure != null) {
-      LOG.error("Could not call node {}", node, failure);
+      LOG.error("Could not call host {}", node, failure);
     }
     if (Boolean.TRUE.equals(answered)) {
       failures = 0;

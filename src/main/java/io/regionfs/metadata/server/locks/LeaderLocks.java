@@ -66,7 +66,7 @@ public final class LeaderLocks {
   private static final Reply DEADLOCK =
       FixedReplies.refusal(Errno.EDEADLK, "the owner of the lock waits for a lock of this owner");
   private static final Reply NO_MEMBER =
-      FixedReplies.refusal(Errno.ESTALE, "the node's membership has ended");
+      FixedReplies.refusal(Errno.ESTALE, "the host's membership has ended");
 
   private final TermEventLoop term;
   private final Proposals proposals;
@@ -123,7 +123,7 @@ public final class LeaderLocks {
   public CompletableFuture<Reply> onCall(int node, LockReports call) {
     if (call.getFilesCount() != 1 || !isValid(node, call.getFiles(0))) {
       return CompletableFuture.completedFuture(
-          FixedReplies.refusal(Errno.EINVAL, "not the locks of this node in one file"));
+          FixedReplies.refusal(Errno.EINVAL, "not the locks of this host in one file"));
     }
     LockReport report = call.getFiles(0);
     Holder holder = isCurrent(node, call) ? onReport(node, call.getMembership(), report) : null;

@@ -175,7 +175,7 @@ public final class NodeMembership {
     int node = renew.getNode();
     boolean renewed = leases.renew(renew);
     if (renewed && !caches.renewed(node)) {
-      return FixedReplies.refusal(Errno.EAGAIN, "the node has not answered a recall");
+      return FixedReplies.refusal(Errno.EAGAIN, "the host has not answered a recall");
     }
     endLapsedWrites(renew);
     RenewReply.Builder answer =
@@ -264,7 +264,7 @@ public final class NodeMembership {
     for (NodeId host : hosts) {
       Renew load = leases.load(host.value());
       if (load != null && load.getDrained() && host.value() != request.getNode()) {
-        return FixedReplies.refusal(Errno.EREMCHG, "node " + host + " is drained");
+        return FixedReplies.refusal(Errno.EREMCHG, "host " + host + " is drained");
       }
     }
     return null;
@@ -286,7 +286,7 @@ public final class NodeMembership {
   /** Ends the membership of a node whose lease has expired. */
   public void expireSilent(int node) {
     LOG.warn(
-        "Node {} ({}) was silent for {}: its opens end",
+        "Host {} ({}) was silent for {}: its opens end",
         node,
         names.nodes().nameOf(node),
         leases.length());
@@ -296,7 +296,7 @@ public final class NodeMembership {
 
   private void reportFailure(int node, @Nullable Throwable failure) {
     if (failure != null) {
-      LOG.warn("Could not end the membership of node {}; trying again", node, failure);
+      LOG.warn("Could not end the membership of host {}; trying again", node, failure);
       leases.grant(node);
     }
   }

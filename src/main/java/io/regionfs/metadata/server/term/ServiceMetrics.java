@@ -57,14 +57,15 @@ public final class ServiceMetrics {
     commits = timer(registry, "commits", "From proposing a command until it is applied");
     barriers = timer(registry, "barriers", "Read barriers, as their callers wait for them");
     recalls = timer(registry, "recalls", "Recalls of leases that were answered");
-    grants = counter(registry, "leases.granted", "Leases on inodes given to nodes");
-    holds = counter(registry, "holds", "Changes that had to wait for caches");
-    leaderChanges = counter(registry, "leader.changes", "Changes of who leads, as seen here");
+    grants = counter(registry, "leases.granted", "Leases on inodes granted to hosts");
+    holds = counter(registry, "holds", "Updates that had to wait for caches");
+    leaderChanges =
+        counter(registry, "leader.changes", "Leader changes that this replica has seen");
   }
 
   private static Timer calls(MeterRegistry registry, String kind) {
     return Timer.builder(PREFIX + "calls")
-        .description("Calls by kind, from arrival to answer")
+        .description("RPCs by kind, from arrival to reply")
         .tag("kind", kind.toLowerCase(Locale.ROOT))
         .register(registry);
   }
@@ -82,11 +83,15 @@ public final class ServiceMetrics {
     gauge(
         registry, "inodes", "Inodes", replicaState, r -> r.read(n -> (double) n.inodes().count()));
     gauge(
-        registry, "nodes", "Living nodes", replicaState, r -> r.read(ServiceMetrics::livingNodes));
+        registry,
+        "nodes",
+        "Hosts that are up",
+        replicaState,
+        r -> r.read(ServiceMetrics::livingNodes));
     gauge(
         registry,
         "sessions",
-        "Clients whose answers are kept",
+        "Clients whose replies are kept",
         replicaState,
         r -> r.read(n -> (double) n.clients().size()));
   }
@@ -97,20 +102,43 @@ public final class ServiceMetrics {
 
   /** Adds metrics of the log. */
   public static void observe(MeterRegistry registry, MetaReplicaGroup group) {
-    statusGauge(registry, group, "log.applied", AdministrationReply::getAppliedIndex);
-    statusGauge(registry, group, "log.last", AdministrationReply::getLastLogIndex);
-    statusGauge(registry, group, "log.snapshot", AdministrationReply::getSnapshotIndex);
-    statusGauge(registry, group, "log.bytes", AdministrationReply::getLogBytes);
-    statusGauge(registry, group, "voters", AdministrationReply::getVotersCount);
-    statusGauge(registry, group, "trouble", status -> status.getTrouble().isEmpty() ? 0 : 1);
+    statusGauge(
+        registry,
+        group,
+        "log.applied",
+        "Index of the last Raft log entry that was applied",
+        AdministrationReply::getAppliedIndex);
+    statusGauge(
+        registry,
+        group,
+        "log.last",
+        "Index of the last entry in the Raft log",
+        AdministrationReply::getLastLogIndex);
+    statusGauge(
+        registry,
+        group,
+        "log.snapshot",
+        "Index of the last Raft log entry in the snapshot",
+        AdministrationReply::getSnapshotIndex);
+    statusGauge(
+        registry, group, "log.bytes", "Size of the Raft log", AdministrationReply::getLogBytes);
+    statusGauge(
+        registry, group, "voters", "Replicas that vote", AdministrationReply::getVotersCount);
+    statusGauge(
+        registry,
+        group,
+        "trouble",
+        "1 if this replica has a problem",
+        status -> status.getTrouble().isEmpty() ? 0 : 1);
   }
 
   private static void statusGauge(
       MeterRegistry registry,
       MetaReplicaGroup group,
       String name,
+      String help,
       ToDoubleFunction<AdministrationReply> value) {
-    gauge(registry, name, "As in status", group, g -> value.applyAsDouble(g.status()));
+    gauge(registry, name, help, group, g -> value.applyAsDouble(g.status()));
   }
 
   public static <T> void gauge(

@@ -59,7 +59,7 @@ final class LostMappers {
               ? xattrs(file).without(NAME)
               : xattrs(file).with(NAME, value, 0, Xattrs.MAX_TOTAL_BYTES));
     } catch (RefusedException e) { // the end of a lease must not fail
-      LOG.warn("Inode {} may have lost stores, and cannot be marked: {}", file.id, e.getMessage());
+      LOG.warn("Inode {} may have lost writes, and cannot be marked: {}", file.id, e.getMessage());
     }
   }
 

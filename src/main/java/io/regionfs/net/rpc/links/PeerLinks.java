@@ -104,7 +104,7 @@ final class PeerLinks implements AutoCloseable {
             && answers(other, SILENCE, readOnlyHost)
             && !answers(used, SILENCE, readOnlyHost)) {
           LOG.warn(
-              "{} does not answer: calls go to {} now",
+              "{} does not answer: RPCs go to {} now",
               SocketAddressText.of(address(used)),
               SocketAddressText.of(address(other)));
           link = other;

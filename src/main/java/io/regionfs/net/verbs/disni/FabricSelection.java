@@ -207,7 +207,7 @@ public record FabricSelection(
             + (trafficClass == null ? "" : ", traffic class " + trafficClass);
     String warning =
         request.encrypts()
-            ? "file bytes and calls travel in the clear: the RDMA device "
+            ? "file data and RPCs travel in the clear: the RDMA device "
                 + limits.device()
                 + " cannot encrypt (--fabric soft can)"
             : "";

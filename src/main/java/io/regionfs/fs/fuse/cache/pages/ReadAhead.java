@@ -278,7 +278,7 @@ final class ReadAhead {
       }
       return true;
     } catch (InterruptedException e) {
-      throw new FsException(Errno.EINTR, "interrupted while bytes were fetched ahead", e);
+      throw new FsException(Errno.EINTR, "interrupted during read-ahead", e);
     }
   }
 
