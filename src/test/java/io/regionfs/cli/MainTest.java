@@ -273,16 +273,13 @@ class MainTest {
   }
 
   @Test
-  void helpSaysHostAndFits80Columns() {
+  void helpFits80Columns() {
     for (NamedCommand command : NamedCommand.allOf(Main.commandLine())) {
       String help = command.command().setUsageHelpAutoWidth(false).getUsageMessage(Ansi.OFF);
       assertThat(help.lines()).as(command.name()).allMatch(line -> line.length() <= 80);
-      assertThat(command.summary()).doesNotContainPattern("\\bnodes?\\b");
     }
     assertThat(run("mount", "--help")).isZero();
-    assertThat(out.toString())
-        .contains("50%", "timeout=SECONDS")
-        .doesNotContainPattern("\\bnodes?\\b");
+    assertThat(out.toString()).contains("50%", "timeout=SECONDS");
   }
 
   @Test

@@ -5,9 +5,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import picocli.CommandLine;
-import picocli.CommandLine.Help;
-import picocli.CommandLine.Help.Ansi;
-import picocli.CommandLine.Help.Ansi.Text;
 
 /**
  * A command's manual page, with the text of its {@code --help}. Source of the macros: man(7).
@@ -18,11 +15,6 @@ import picocli.CommandLine.Help.Ansi.Text;
 public record ManPage(String name, int section, NamedCommand command) {
   /** The name by which mount(8) calls this program. */
   public static final String MOUNT_HELPER = "mount.regionfs";
-
-  /** Wider than any paragraph: man breaks the lines. */
-  private static final int UNBROKEN = 100_000;
-
-  private static final String EXAMPLES = "Examples:";
 
   /** The pages of all commands. */
   static List<ManPage> allOf(CommandLine program) {
@@ -48,57 +40,26 @@ public record ManPage(String name, int section, NamedCommand command) {
   }
 
   String text() {
-    CommandLine line = command.command();
-    line.setUsageHelpAutoWidth(false).setUsageHelpWidth(UNBROKEN);
-    Help help = new Help(line.getCommandSpec(), Help.defaultColorScheme(Ansi.OFF));
+    CommandText text = CommandText.of(command);
     Roff page = new Roff();
     page.macro("TH", name.toUpperCase(Locale.ROOT), Integer.toString(section), "", "RegionFS");
     page.leftAligned();
     page.section("NAME");
     page.text(name + " - " + command.summary().replaceAll("\\.$", ""));
     page.section("SYNOPSIS");
-    page.lines(help.synopsis(0));
+    page.lines(text.synopsis());
     page.section("DESCRIPTION");
-    page.paragraphs(help.description());
-    arguments(help, page);
-    commands(page);
-    exitCodes(page);
-    footer(help.footer(), page);
-    seeAlso(page);
-    return page.toString();
-  }
-
-  private void arguments(Help help, Roff page) {
-    List<Text[][]> rows = new ArrayList<>();
-    command.command().getCommandSpec().positionalParameters().stream()
-        .filter(parameter -> !parameter.hidden())
-        .forEach(parameter ->
-            rows.add(
-                help.createDefaultParameterRenderer()
-                    .render(parameter, help.parameterLabelRenderer(), help.colorScheme())));
-    command
-        .options()
-        .forEach(option ->
-            rows.add(
-                help.createDefaultOptionRenderer()
-                    .render(option, help.parameterLabelRenderer(), help.colorScheme())));
-    if (!rows.isEmpty()) {
+    page.paragraphs(text.description());
+    if (!text.arguments().isEmpty()) {
       page.section("OPTIONS");
     }
-    rows.forEach(row -> argument(row, page));
-  }
-
-  /** The columns of a row are: a mark, the short name, a comma, the long name, the description. */
-  private static void argument(Text[][] rows, Roff page) {
-    StringBuilder names = new StringBuilder();
-    StringBuilder description = new StringBuilder();
-    for (Text[] row : rows) {
-      for (int column = 1; column < row.length - 1; column++) {
-        names.append(row[column]).append(row[column].toString().equals(",") ? " " : "");
-      }
-      description.append(row[row.length - 1]).append('\n');
-    }
-    page.entry(names.toString().strip(), description.toString());
+    text.arguments().forEach(argument -> page.entry(argument.names(), argument.description()));
+    commands(page);
+    exitCodes(page);
+    optionalSection("NOTES", text.notes(), page);
+    optionalSection("EXAMPLES", text.examples(), page);
+    seeAlso(page);
+    return page.toString();
   }
 
   private void commands(Roff page) {
@@ -117,17 +78,10 @@ public record ManPage(String name, int section, NamedCommand command) {
     codes.forEach(page::entry);
   }
 
-  /** Remarks, then examples; either may be missing. */
-  private static void footer(String footer, Roff page) {
-    int examples = footer.indexOf(EXAMPLES);
-    String remarks = examples < 0 ? footer : footer.substring(0, examples);
-    if (!remarks.isBlank()) {
-      page.section("NOTES");
-      page.paragraphs(remarks);
-    }
-    if (examples >= 0) {
-      page.section("EXAMPLES");
-      page.paragraphs(footer.substring(examples + EXAMPLES.length()));
+  private static void optionalSection(String title, String paragraphs, Roff page) {
+    if (!paragraphs.isBlank()) {
+      page.section(title);
+      page.paragraphs(paragraphs);
     }
   }
 
