@@ -5,6 +5,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.regionfs.base.model.Attributes;
 import io.regionfs.base.posix.RawMemory;
+import io.regionfs.caching.copies.CachedCopy;
 import io.regionfs.caching.pins.PinnedDirectories;
 import io.regionfs.memory.DirectoryPins;
 import io.regionfs.memory.ReadSink;
@@ -72,6 +73,14 @@ public final class SealedFiles implements SealedCache, AutoCloseable {
     return context.host().needsNoCopy(file)
         ? context.host().regions().open(file.inode(), file.layout(), false)
         : new SealedRegion(context, fetches, admission, loose, file, true);
+  }
+
+  @Override
+  public void countOpen(Attributes file) {
+    CachedCopy copy = context.cached().find(file);
+    if (copy != null && copy.isWhole()) {
+      context.cached().counts().hits().increment();
+    }
   }
 
   @Override

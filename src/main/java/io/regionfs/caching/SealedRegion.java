@@ -40,7 +40,7 @@ final class SealedRegion extends ReadOnlyRegion {
   /** Replaces {@link #upstream} once the origin has another version. Nothing is admitted then. */
   private final AtomicReference<@Nullable Upstream> tolerant = new AtomicReference<>();
 
-  /** Whether this open has been counted. */
+  /** Whether this open has been counted as a miss, or needs no bytes from elsewhere. */
   private final AtomicBoolean counted = new AtomicBoolean();
 
   /** Whether the last read was a peek, and has counted as a miss at the origin. */
@@ -77,10 +77,7 @@ final class SealedRegion extends ReadOnlyRegion {
     if (copy != null) {
       cached.onOpened(copy);
     }
-    if (copy != null && copy.isWhole()) {
-      counted.set(true);
-      cached.counts().hits().increment();
-    }
+    counted.set(copy != null && copy.isWhole());
   }
 
   @Override

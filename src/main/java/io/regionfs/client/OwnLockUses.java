@@ -81,6 +81,7 @@ public record OwnLockUses(MetadataClient metadata, Supplier<List<WordWaiter>> wo
         .setFirst(waiter.offset())
         .setLast(waiter.offset() + Long.BYTES - 1)
         .setOperand(waiter.operand())
+        .setParty(waiter.party())
         .setCount(1)
         .addAllProcesses(waiter.pid() == 0 ? List.of() : List.of(waiter.pid()))
         .setAgeMillis(Math.max(0, Duration.between(waiter.since(), Instant.now()).toMillis()))

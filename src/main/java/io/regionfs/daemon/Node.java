@@ -276,6 +276,7 @@ public final class Node implements ServingProcess {
             home.replicator(),
             home.calls(),
             core.remote().traffic(),
+            core::transfers,
             fileSystem,
             mounted,
             caches,

@@ -91,6 +91,8 @@ record NodeAdministration(
     metrics.observe(parts.mount());
     metrics.observe(parts.restarts().records());
     metrics.observe(parts.lent(), parts.traffic(), parts.originFiles().reads());
+    metrics.observe(parts.cached());
+    metrics.observeTransfers(parts.transfers());
     metrics.observeDataCalls(
         () -> parts.home().callCounts().values().stream().mapToLong(Long::longValue).sum());
     metrics.observe(session.metadata(), peers);
@@ -104,6 +106,7 @@ record NodeAdministration(
                 parts.cached(),
                 parts.replicator(),
                 parts.traffic(),
+                parts.transfers(),
                 new NodeActivity.CacheUses(
                     () -> parts.caches().withLoadedBytes(parts.originFiles().allCounts()),
                     () ->

@@ -26,6 +26,7 @@ import io.regionfs.fs.RegionFileSystem;
 import io.regionfs.fs.options.FsOptions;
 import io.regionfs.memory.Regions;
 import io.regionfs.memory.homes.RemoteOptions;
+import io.regionfs.memory.homes.RemoteTraffic;
 import io.regionfs.memory.parts.ClusterRegions;
 import io.regionfs.memory.parts.WriteBuffers;
 import io.regionfs.memory.remote.RemoteRegions;
@@ -54,8 +55,10 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -117,6 +120,7 @@ public final class NodeCore {
   private final RpcTransport transport;
   private final WriteLeases leases;
   private final RemoteRegions remote;
+  private final List<RemoteTraffic> traffic = new CopyOnWriteArrayList<>();
   private final CompletableFuture<String> replacement = new CompletableFuture<>();
   private @Nullable LentMemory lent;
   private @Nullable WriteBuffers buffers;
@@ -144,6 +148,7 @@ public final class NodeCore {
             "remote regions",
             new RemoteRegions(
                 environment, metadata, fabric, transport, transports.remoteOptions(), leases));
+    traffic.add(remote.traffic());
   }
 
   /**
@@ -201,6 +206,7 @@ public final class NodeCore {
     OriginClient origins =
         closer.add(
             "origins", new OriginClient(environment, metadata, transport, flags.timeout(), false));
+    traffic.add(origins.traffic());
     if (setup.disk != null) {
       disk = closer.add("disk cache", new DiskCache(environment, setup.disk));
     }
@@ -246,8 +252,10 @@ public final class NodeCore {
 
   private RemoteRegions impatientRegions(String purpose, Duration limit) {
     RemoteOptions options = new RemoteOptions(limit, limit);
-    return closer.add(
-        purpose, new RemoteRegions(environment, metadata, fabric, transport, options));
+    RemoteRegions regions =
+        closer.add(purpose, new RemoteRegions(environment, metadata, fabric, transport, options));
+    traffic.add(regions.traffic());
+    return regions;
   }
 
   static List<Path> journal(LentMemoryOptions memory) {
@@ -381,6 +389,13 @@ public final class NodeCore {
   /** A client that fails soon if the service does not answer. */
   MetadataClient impatient() {
     return impatient;
+  }
+
+  /** The transfers with other hosts for all purposes: programs, caches, replicas and moves. */
+  public Map<NodeId, RemoteTraffic.Bytes> transfers() {
+    Map<NodeId, RemoteTraffic.Bytes> all = RemoteTraffic.byHost(traffic);
+    all.remove(session.node());
+    return all;
   }
 
   public RemoteRegions remote() {

@@ -1,5 +1,6 @@
 package io.regionfs.daemon;
 
+import io.regionfs.base.model.NodeId;
 import io.regionfs.caching.OriginFiles;
 import io.regionfs.caching.copies.CachedCopies;
 import io.regionfs.client.Session;
@@ -12,6 +13,8 @@ import io.regionfs.memory.replication.Replicator;
 import io.regionfs.memory.server.HomeHandler;
 import io.regionfs.memory.store.LentMemory;
 import io.regionfs.net.auth.ClusterSecret;
+import java.util.Map;
+import java.util.function.Supplier;
 
 /** The parts of a running node that its status, metrics and commands look at. */
 record NodeParts(
@@ -25,6 +28,7 @@ record NodeParts(
     Replicator replicator,
     HomeHandler home,
     RemoteTraffic traffic,
+    Supplier<Map<NodeId, RemoteTraffic.Bytes>> transfers,
     RegionFileSystem fileSystem,
     FuseMount mount,
     CacheControl caches,

@@ -520,6 +520,7 @@ public final class RegionFileSystem implements FileSystem, AutoCloseable {
       seals.awaitLastClose(inode);
       hold = inodes.open(inode, true);
     }
+    hold.inode().countOpen();
     if (hold.inode().hasOrigin()) {
       new OriginOpens(environment, metadata)
           .prepare(hold, paged, flags.write() && flags.truncate());

@@ -111,6 +111,12 @@ public interface Regions extends AutoCloseable {
     return open(file.inode(), file.layout(), false);
   }
 
+  /**
+   * Counts a program's open of a sealed file. {@link #openSealed} cannot: opens share a region, and
+   * one that the page cache serves needs none.
+   */
+  default void countSealedOpen(Attributes file) {}
+
   /** Whether {@link #openSealed} reads through a {@link SealedCache}. */
   default boolean cachesSealed() {
     return false;

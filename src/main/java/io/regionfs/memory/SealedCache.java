@@ -9,6 +9,9 @@ public interface SealedCache {
   @MustBeClosed
   Region open(Attributes file);
 
+  /** As {@link Regions#countSealedOpen}. */
+  void countOpen(Attributes file);
+
   /**
    * For bytes that will be stored: fails with ESTALE instead of {@link
    * OriginReader#readTolerantly}.

@@ -26,6 +26,7 @@ import io.regionfs.fs.OpenFile;
 import io.regionfs.memory.BackingFile;
 import io.regionfs.memory.ReadSink;
 import io.regionfs.memory.TransferBuffer;
+import io.regionfs.memory.homes.RemoteTraffic;
 import io.regionfs.memory.store.LentMemory;
 import io.regionfs.simulation.NodeHost;
 import io.regionfs.simulation.SimulatedCluster;
@@ -93,6 +94,20 @@ class CachedCopiesTest {
       assertThat(status.hits()).isPositive();
       assertThat(status.heldBytes()).isZero();
       assertThat(host(i).lent().status().allocatedBytes()).isZero();
+    }
+  }
+
+  @Test
+  void aPrefetchCountsAsTrafficAndEachLaterOpenAsAHit() {
+    cluster.addAll(2, 8 * MIB);
+    ModelFile weights = made.sealed(host(0), InodeId.ROOT, 3 * MIB);
+    assertThat(operator.prefetch(host(1), weights)).isEmpty();
+    assertThat(host(1).node().core().transfers())
+        .containsEntry(host(0).id(), new RemoteTraffic.Bytes(3 * MIB, 0));
+
+    try (OpenFile _ = host(1).files().open(weights.inode, O_RDONLY, CALLER);
+        OpenFile _ = host(1).files().open(weights.inode, O_RDONLY, CALLER)) {
+      assertThat(host(1).cached().status()).extracting("hits", "misses").containsExactly(2L, 0L);
     }
   }
 

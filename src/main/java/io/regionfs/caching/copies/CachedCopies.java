@@ -437,6 +437,11 @@ public final class CachedCopies implements SpareRegions.Borrower, CachedCopy.Own
     return evict(copy);
   }
 
+  /** As {@link CacheStatus#bytes}. */
+  public long bytes() {
+    return budget.bytes();
+  }
+
   public CacheStatus status() {
     countHeld();
     return new CacheStatus(

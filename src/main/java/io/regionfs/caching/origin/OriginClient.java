@@ -14,6 +14,7 @@ import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.memory.Holes;
 import io.regionfs.memory.OriginReader;
+import io.regionfs.memory.homes.RemoteTraffic;
 import io.regionfs.metadata.ClusterNode;
 import io.regionfs.metadata.client.MetadataClient;
 import io.regionfs.net.rpc.ErrorReplies;
@@ -78,6 +79,7 @@ public final class OriginClient implements OriginReader, AutoCloseable {
   private final Environment environment;
   private final MetadataClient metadata;
   private final RpcTransport transport;
+  private final RemoteTraffic traffic = new RemoteTraffic();
   private final @Nullable Duration timeout;
   private final boolean program;
 
@@ -479,6 +481,11 @@ public final class OriginClient implements OriginReader, AutoCloseable {
   }
 
   /** A host that does not answer counts as one that has answered EAGAIN. */
+  /** What other hosts have read for this one from their origins and disks. */
+  public RemoteTraffic traffic() {
+    return traffic;
+  }
+
   private Reply ask(ClusterNode host, InodeId cache, OriginCall.Builder call, Duration deadline) {
     Request request = Request.newBuilder().setClientId(1).setOrigin(call).build();
     OriginService service = serviceOf(host.id());
@@ -488,7 +495,11 @@ public final class OriginClient implements OriginReader, AutoCloseable {
       return await(reply, deadline);
     }
     try {
-      return clientOf(host, cache).call(request, deadline);
+      Reply reply = clientOf(host, cache).call(request, deadline);
+      if (call.hasRead()) {
+        traffic.with(host.id()).calls().read(reply.getValue().size());
+      }
+      return reply;
     } catch (RpcException e) {
       return NO_ANSWER;
     } catch (InterruptedException e) {

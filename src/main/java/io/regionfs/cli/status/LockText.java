@@ -45,7 +45,7 @@ public final class LockText {
             text("PROCESS"),
             text("STATE"),
             number("FOR").optional(1),
-            text("LOCK OR WORD"),
+            text("OBJECT"),
             text("FILE"));
     for (Locks.Use use : uses) {
       table.row(
@@ -84,9 +84,13 @@ public final class LockText {
   }
 
   private static String what(Locks.Use use) {
+    boolean isCounter = "counter".equals(use.object());
+    if (use.object() != null && !isCounter) {
+      return TerminalText.escape(use.object());
+    }
     if (use.operand() != null) {
       String relation = use.kind().equals("word_at_least") ? " >= " : " != ";
-      return "word at " + use.first() + relation + use.operand();
+      return (isCounter ? "counter" : "word at " + use.first()) + relation + use.operand();
     }
     String lock = (use.exclusive() ? "exclusive " : "shared ") + use.kind();
     return use.first() == 0 && use.last() == null

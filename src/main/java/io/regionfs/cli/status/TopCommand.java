@@ -43,10 +43,11 @@ import picocli.CommandLine.Spec;
     sortOptions = false,
     description = {
       "Show the load of all hosts and the busiest files, live.",
-      "%nShows each host's memory, request rates, throughput and latency, who holds a lock or"
-          + " waits, the busiest files and any trouble. Press h for help and q to quit. Without a"
-          + " terminal, it prints a table at each refresh.",
-      "%nIn JSON, each host has the caches' bytes as cacheReadBytes, diskReadBytes and"
+      "%nShows each host's memory, request rates, throughput, latency and traffic with other"
+          + " hosts. Also shows who holds a lock or waits, the busiest files and any problems. Press"
+          + " h for help and q to quit. Without a terminal, it prints a table at each refresh.",
+      "%nIn JSON, a host's memory is usedBytes plus cachedBytes, and its traffic is receivedBytes"
+          + " and sentBytes. The caches' throughput is cacheReadBytes, diskReadBytes and"
           + " loadedBytes. Each of the 'files' has the hosts that store it (storedAt), and those"
           + " with a cached copy (cachedAt).%n"
     },

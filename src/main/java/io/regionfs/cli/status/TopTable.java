@@ -21,6 +21,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.function.IntFunction;
 import java.util.function.ToLongFunction;
 
@@ -38,7 +39,7 @@ final class TopTable {
     NAME("name"),
     MEMORY("memory used"),
     REQUESTS("requests"),
-    BYTES("bytes"),
+    BYTES("throughput"),
     LATENCY("latency");
 
     private final String text;
@@ -110,11 +111,23 @@ final class TopTable {
   private static double value(Host host, Order order) {
     return switch (order) {
       case NAME -> 0;
-      case MEMORY -> host.usedBytes();
+      case MEMORY -> memory(host);
       case REQUESTS -> host.reads().rate() + host.writes().rate() + host.others().rate();
-      case BYTES -> host.readBytes() + host.writtenBytes();
+      case BYTES -> Math.max(host.readBytes() + host.writtenBytes(), received(host) + sent(host));
       case LATENCY -> Math.max(host.reads().meanMicros(), host.writes().meanMicros());
     };
+  }
+
+  private static long memory(Host host) {
+    return host.usedBytes() + host.cachedBytes();
+  }
+
+  private static long received(Host host) {
+    return Objects.requireNonNullElse(host.receivedBytes(), 0L);
+  }
+
+  private static long sent(Host host) {
+    return Objects.requireNonNullElse(host.sentBytes(), 0L);
   }
 
   private void summary(ActivityReply report, List<Host> hosts, int skip) {
@@ -129,7 +142,7 @@ final class TopTable {
             + StatusText.hostsUp(hosts.size() - down, hosts.size())
             + (metadata.reachable() ? ", " + CountFormat.files(metadata.files()) : "")
             + ", "
-            + SizeFormat.format(sum(hosts, Host::usedBytes))
+            + SizeFormat.format(sum(hosts, TopTable::memory))
             + " of "
             + SizeFormat.format(sum(hosts, Host::lentBytes))
             + " used");
@@ -141,6 +154,10 @@ final class TopTable {
             count(hosts.stream().mapToDouble(host -> host.writes().rate()).sum()),
             SizeFormat.format(sum(hosts, Host::writtenBytes)),
             count(hosts.stream().mapToDouble(host -> host.others().rate()).sum())));
+    long traffic = Math.max(sum(hosts, TopTable::received), sum(hosts, TopTable::sent));
+    if (traffic > 0) {
+      plain("Between hosts per second: " + SizeFormat.format(traffic));
+    }
     cacheSources(hosts);
     if (sum(hosts, Host::pageCacheHits) + sum(hosts, Host::pageCacheMisses) > 0) {
       plain(
@@ -151,7 +168,7 @@ final class TopTable {
                   sum(hosts, Host::pageCacheRecalls)));
     }
     for (NodeStatus.Trouble trouble : report.trouble().stream().skip(skip).toList()) {
-      sentence("TROUBLE ", problem(trouble), Style.TROUBLE);
+      sentence("PROBLEM ", problem(trouble), Style.TROUBLE);
       remedies(trouble).forEach(remedy -> sentence("     -> ", remedy, Style.TROUBLE));
     }
     plain("");
@@ -186,6 +203,9 @@ final class TopTable {
             text("HOST"),
             figure("MEM"),
             number("%MEM"),
+            figure("CACHED").optional(6),
+            figure("RX/s"),
+            figure("TX/s"),
             figure("READS/s"),
             figure("R-B/s"),
             figure("R-LAT").optional(5),
@@ -202,8 +222,11 @@ final class TopTable {
       }
       table.row(
           host.name(),
-          bytes(host.usedBytes()),
-          Math.round(100.0 * host.usedBytes() / Math.max(1, host.lentBytes())),
+          bytes(memory(host)),
+          Math.round(100.0 * memory(host) / Math.max(1, host.lentBytes())),
+          bytes(host.cachedBytes()),
+          host.receivedBytes() == null ? "-" : bytes(received(host)),
+          host.sentBytes() == null ? "-" : bytes(sent(host)),
           count(host.reads().rate()),
           bytes(host.readBytes()),
           time(host.reads().meanMicros()),
@@ -218,9 +241,9 @@ final class TopTable {
   }
 
   private void locks(Locks locks, int skip) {
-    List<Locks.Use> shown = locks.uses().stream().skip(skip).limit(MOST_LOCKS).toList();
-    List<String> gaps =
-        LockText.gaps(locks.omitted() + locks.uses().size() - shown.size(), locks.silent());
+    List<Locks.Use> uses = locks.uses().stream().filter(use -> !use.tracksUser()).toList();
+    List<Locks.Use> shown = uses.stream().skip(skip).limit(MOST_LOCKS).toList();
+    List<String> gaps = LockText.gaps(locks.omitted() + uses.size() - shown.size(), locks.silent());
     if (!shown.isEmpty() || !gaps.isEmpty()) {
       plain("");
     }

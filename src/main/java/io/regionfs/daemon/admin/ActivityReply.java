@@ -35,6 +35,8 @@ public record ActivityReply(
    * @param cacheReadBytes the part of {@code readBytes} that is from caches with an origin
    * @param diskReadBytes that it reads from its disk cache, for any host
    * @param loadedBytes that it reads from origins, for any host
+   * @param receivedBytes of file data from other hosts, like {@code sentBytes} to them; null if its
+   *     release does not count them
    */
   public record Host(
       long id,
@@ -61,6 +63,8 @@ public record ActivityReply(
       long cacheReadBytes,
       long diskReadBytes,
       long loadedBytes,
+      @Nullable Long receivedBytes,
+      @Nullable Long sentBytes,
       List<FileMemory> largest)
       implements Json.Sparse {
     private static final Set<String> ALWAYS = Set.of("id", "name", "address", "state");
@@ -98,6 +102,8 @@ public record ActivityReply(
           cacheReadBytes,
           diskReadBytes,
           loadedBytes,
+          receivedBytes,
+          sentBytes,
           List.of());
     }
 

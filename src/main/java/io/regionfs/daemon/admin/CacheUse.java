@@ -59,8 +59,13 @@ public record CacheUse(
         null, null);
   }
 
-  /** Rounded down, so that 100% means no miss. */
+  /**
+   * Rounded down, so that 100% means no miss. A host's first open of a sealed file has to miss, so
+   * cached copies have no rate until one was opened again or evicted.
+   */
   public String hitRate() {
-    return hits + misses == 0 ? "-" : 100 * hits / (hits + misses) + "%";
+    boolean onlyFirstOpens =
+        kind.equals(REPLICAS) && hits == 0 && (evictions == null || evictions == 0);
+    return hits + misses == 0 || onlyFirstOpens ? "-" : 100 * hits / (hits + misses) + "%";
   }
 }

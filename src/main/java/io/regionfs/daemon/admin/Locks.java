@@ -7,7 +7,8 @@ import org.jspecify.annotations.Nullable;
  * Which programs hold locks, and which wait for a lock or a word. Each host tells of its own
  * programs, so the uses of two hosts may be a moment apart.
  *
- * @param uses by file, first those for which a program waits; in a file, the holders come first
+ * @param uses by file, first those for which a program waits; in a file, the holders come first.
+ *     Those that {@linkplain Use#tracksUser track users} come last
  * @param omitted how many more uses there are
  * @param silent the hosts that are up, but did not say
  */
@@ -17,6 +18,8 @@ public record Locks(List<Use> uses, long omitted, List<String> silent) {
    *
    * @param path null if it is not known, or was not asked for
    * @param kind {@code flock}, {@code fcntl}, {@code word_change} or {@code word_at_least}
+   * @param object what the lock or word belongs to: {@code counter}, {@code barrier}, {@code
+   *     event}, {@code lock}, {@code queue} or {@code versions}; null if that is not known
    * @param last null: to the end of any file
    * @param operand the value from which a word has to differ, or which it has to reach: unsigned
    *     and decimal, as JSON's numbers may lose digits; null for a lock
@@ -30,11 +33,21 @@ public record Locks(List<Use> uses, long omitted, List<String> silent) {
       String host,
       boolean waits,
       String kind,
+      @Nullable String object,
       boolean exclusive,
       long first,
       @Nullable Long last,
       @Nullable String operand,
       long count,
       List<Long> processes,
-      @Nullable Long ageMillis) {}
+      @Nullable Long ageMillis) {
+    /** Whether this is one of the locks by which a queue or barrier keeps track of its users. */
+    public boolean tracksUser() {
+      return tracksUser(waits, object);
+    }
+
+    public static boolean tracksUser(boolean waits, @Nullable String object) {
+      return !waits && ("queue".equals(object) || "barrier".equals(object));
+    }
+  }
 }

@@ -79,10 +79,12 @@ public final class ActivityReport implements AutoCloseable {
         withPresentNames(answers.stream().filter(one -> !one.node().program()).toList(), service);
     ClusterLocks locks = new ClusterLocks(answers);
     locks.findHolders(cluster::askSome);
+    locks.findObjects(cluster::askSome);
+    HostTraffic traffic = new HostTraffic(hosts);
     ClusterHealth health = health(hosts, service, List.of(), files);
     return new ActivityReply(
         System.currentTimeMillis(),
-        hosts.stream().map(ActivityReport::host).toList(),
+        hosts.stream().map(host -> host(host, traffic)).toList(),
         health.hotFiles(),
         health.caches(),
         health.persisted(),
@@ -95,7 +97,9 @@ public final class ActivityReport implements AutoCloseable {
   /** Asks all living nodes and programs. */
   public Locks locksOf(long inode) {
     ActivityQuery query = ClusterLocks.query(List.of(inode)).build();
-    return new ClusterLocks(cluster.ask(peers.freshNodes(), query)).unnamed();
+    ClusterLocks locks = new ClusterLocks(cluster.ask(peers.freshNodes(), query));
+    locks.findObjects(cluster::askSome);
+    return locks.unnamed();
   }
 
   /** Asks the metadata service and all living nodes what is wrong. */
@@ -202,7 +206,7 @@ public final class ActivityReport implements AutoCloseable {
     return value == null ? without : (int) Math.max(0, Math.min(Integer.MAX_VALUE, value));
   }
 
-  private static ActivityReply.Host host(ClusterActivity.Host host) {
+  private static ActivityReply.Host host(ClusterActivity.Host host, HostTraffic traffic) {
     ClusterNode node = host.node();
     Activity activity = Objects.requireNonNullElse(host.activity(), Activity.getDefaultInstance());
     ActivitySample now = activity.getNow();
@@ -231,6 +235,8 @@ public final class ActivityReport implements AutoCloseable {
         (long) now.getCacheReadBytes(),
         (long) now.getDiskReadBytes(),
         (long) now.getLoadedBytes(),
+        traffic.receivedBy(host),
+        traffic.sentBy(host),
         activity.getLargestList().stream().map(ActivityReport::memory).toList());
   }
 

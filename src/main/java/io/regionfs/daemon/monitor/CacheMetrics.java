@@ -41,7 +41,7 @@ record CacheMetrics(Supplier<ClusterHealth> health, DirectoryLabels directories)
         gauge("bytes", "Memory that a cache uses", caches, CacheUse::bytes),
         counter("hits", "Opens that found their file in a cache", caches, CacheUse::hits),
         counter("misses", "Files that had to be fetched or written anew", caches, CacheUse::misses),
-        counter("evictions", "Files given up for lack of room", caches, CacheUse::evictions),
+        counter("evictions", "Files evicted for lack of memory", caches, CacheUse::evictions),
         counter("expirations", "Files removed by age", caches, CacheUse::expired),
         counter("losses", "Files removed with their host", caches, CacheUse::lost),
         counter("loaded_bytes", "Bytes that came from the origin", caches, CacheUse::loadedBytes),

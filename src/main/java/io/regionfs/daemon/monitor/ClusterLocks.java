@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.regionfs.client.OwnLockUses;
 import io.regionfs.daemon.admin.Locks;
 import io.regionfs.daemon.monitor.activity.ClusterActivity;
+import io.regionfs.daemon.monitor.activity.ObjectLabel;
 import io.regionfs.metadata.ClusterNode;
 import io.regionfs.proto.ActivityQuery;
 import io.regionfs.proto.LockUse;
@@ -19,9 +20,12 @@ import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /** Puts the hosts' answers about locks and waits together. Serves one report, on one thread. */
 final class ClusterLocks {
+  private static final int MOST_LABELS = 500;
+
   private final List<Used> all = new ArrayList<>();
   private final List<String> silent = new ArrayList<>();
 
@@ -30,6 +34,12 @@ final class ClusterLocks {
 
   /** As the hosts have last seen them. */
   private final Map<Long, ByteString> paths = new HashMap<>();
+
+  /** The hosts with a mount that have answered. */
+  private final List<ClusterNode> homes = new ArrayList<>();
+
+  /** By inode, as in {@link ObjectLabel}. */
+  private final Map<Long, Long> labels = new HashMap<>();
 
   private long total;
 
@@ -48,6 +58,9 @@ final class ClusterLocks {
         LockUses own = host.activity().getLocks();
         add(host.node(), own);
         total += own.getTotal();
+        if (!host.node().program()) {
+          homes.add(host.node());
+        }
         if (own.getTotal() > own.getUsesCount()) {
           shortened.add(host.node());
         }
@@ -83,6 +96,30 @@ final class ClusterLocks {
     }
   }
 
+  /** Asks the files' homes which of the files are queues, barriers or other objects. */
+  void findObjects(BiFunction<List<ClusterNode>, ActivityQuery, List<ClusterActivity.Host>> ask) {
+    List<Long> inodes = sorted().stream().map(Used::inode).distinct().limit(MOST_LABELS).toList();
+    if (inodes.isEmpty()) {
+      return;
+    }
+    ActivityQuery query = ActivityQuery.newBuilder().addAllLabelsOf(inodes).build();
+    for (ClusterActivity.Host host : ask.apply(homes, query)) {
+      if (host.activity() != null) {
+        labels.putAll(host.activity().getLabelsMap());
+      }
+    }
+  }
+
+  /** No object takes a flock, and counters and events take no lock at all. */
+  private @Nullable String objectOf(LockUse use) {
+    String kind = ObjectLabel.kindOf(labels.getOrDefault(use.getInode(), 0L));
+    return switch (use.getKind()) {
+      case WORD_CHANGE, WORD_AT_LEAST -> use.getParty() ? "barrier" : kind;
+      case FCNTL -> "counter".equals(kind) || "event".equals(kind) ? null : kind;
+      case FLOCK, UNRECOGNIZED -> null;
+    };
+  }
+
   private Set<Long> awaited() {
     return all.stream()
         .filter(used -> used.use.getWaits())
@@ -110,7 +147,9 @@ final class ClusterLocks {
     Set<Long> awaited = awaited();
     return all.stream()
         .sorted(
-            Comparator.comparing((Used used) -> !awaited.contains(used.inode()))
+            Comparator.comparing(
+                    (Used used) -> Locks.Use.tracksUser(used.use.getWaits(), objectOf(used.use)))
+                .thenComparing(used -> !awaited.contains(used.inode()))
                 .thenComparingLong(Used::inode)
                 .thenComparing(used -> used.use.getWaits())
                 .thenComparing(Used::use, OwnLockUses.OLDEST_FIRST))
@@ -126,7 +165,7 @@ final class ClusterLocks {
         List.copyOf(silent));
   }
 
-  private static Locks.Use use(Used used, ByteString path) {
+  private Locks.Use use(Used used, ByteString path) {
     LockUse use = used.use;
     boolean isWord =
         use.getKind() == LockUse.Kind.WORD_CHANGE || use.getKind() == LockUse.Kind.WORD_AT_LEAST;
@@ -136,6 +175,7 @@ final class ClusterLocks {
         used.host.name(),
         use.getWaits(),
         use.getKind().name().toLowerCase(Locale.ROOT),
+        objectOf(use),
         use.getExclusive(),
         use.getFirst(),
         use.getLast() == Long.MAX_VALUE ? null : use.getLast(),

@@ -10,8 +10,10 @@ import io.prometheus.metrics.model.snapshots.HistogramSnapshot;
 import io.prometheus.metrics.model.snapshots.HistogramSnapshot.HistogramDataPointSnapshot;
 import io.prometheus.metrics.model.snapshots.Labels;
 import io.regionfs.base.model.FileHealth;
+import io.regionfs.base.model.NodeId;
 import io.regionfs.base.restart.MountRecords;
 import io.regionfs.base.threads.DaemonThreads;
+import io.regionfs.caching.copies.CachedCopies;
 import io.regionfs.fs.fuse.FuseMount;
 import io.regionfs.fs.fuse.activity.Latencies;
 import io.regionfs.fs.fuse.activity.RequestCounts;
@@ -22,6 +24,7 @@ import io.regionfs.memory.store.LentStatus;
 import io.regionfs.metadata.client.Membership;
 import io.regionfs.metadata.client.MetadataClient;
 import java.time.Duration;
+import java.util.Map;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
@@ -50,14 +53,14 @@ public final class NodeMetrics {
   }
 
   public void observe(String name, Membership joined) {
-    gauge("node", "1, with the name and number of the node", joined, j -> 1, tags(name, joined));
+    gauge("node", "1, with the name and ID of the daemon", joined, j -> 1, tags(name, joined));
     counter(
         "lease.renewals.missed",
-        "Renewals of the node's lease that were not answered in time",
+        "Renewals of the daemon's lease that were not answered in time",
         joined,
         Membership::missedRenewals);
     counter(
-        "lease.losses", "How often the node's lease had run out", joined, Membership::lostLeases);
+        "lease.losses", "How often the daemon's lease has expired", joined, Membership::lostLeases);
   }
 
   /**
@@ -78,13 +81,13 @@ public final class NodeMetrics {
             task -> DaemonThreads.execute(task, "health"));
     gauge(
         "trouble",
-        "1 if 'regionfs status' shows trouble",
+        "1 if 'regionfs status' shows a problem",
         health,
         h -> h.get().troubles().isEmpty() ? 0 : 1);
     ClusterHealth.COUNTED.forEach((state, kind) ->
         gauge(
             "hurt.files",
-            "Files of the cluster that lack a copy, wait for a host, or are lost",
+            "Files of the cluster that lack a replica, wait for a host, or are lost",
             health,
             h -> total(h.get().files(), kind),
             Tags.of("state", state)));
@@ -143,12 +146,12 @@ public final class NodeMetrics {
         m -> m.pageCache().recalls());
     counter(
         "ahead.fetches",
-        "Pieces of other hosts' files that were fetched ahead of sequential readers",
+        "Pieces of other hosts' files that were fetched by read-ahead",
         mount,
         m -> m.pageCache().fetchesAhead());
     counter(
         "ahead.reads",
-        "Read requests that were answered from such pieces",
+        "Read requests that were answered from read-ahead",
         mount,
         m -> m.pageCache().readsFromAhead());
   }
@@ -178,18 +181,20 @@ public final class NodeMetrics {
   }
 
   public void observeDataCalls(LongSupplier count) {
-    counter(
-        "data.calls", "Calls about files that this host stores", registry, _ -> count.getAsLong());
+    counter("data.calls", "RPCs for files that this host stores", registry, _ -> count.getAsLong());
   }
 
   public void observe(LentMemory lent, RemoteTraffic remote, ByteCounts cached) {
     bytes("read", "cached", cached, ByteCounts::readBytes);
-    bytes("local", lent.traffic());
-    bytes("one_sided", remote.oneSided());
-    bytes("call", remote.calls());
+    bytes("read", "local", lent.traffic(), ByteCounts::readBytes);
+    bytes("written", "local", lent.traffic(), ByteCounts::writtenBytes);
+    bytes("read", "one_sided", remote, r -> r.oneSided().readBytes());
+    bytes("written", "one_sided", remote, r -> r.oneSided().writtenBytes());
+    bytes("read", "call", remote, r -> r.calls().readBytes());
+    bytes("written", "call", remote, r -> r.calls().writtenBytes());
     counter(
         "retries",
-        "Attempts to use another host's memory that failed and were repeated",
+        "Attempts to use another host's memory that failed and were retried",
         remote,
         r -> r.retries().sum());
     memory("lent", "Memory that this host lends at most", lent, LentStatus::budgetBytes);
@@ -198,13 +203,27 @@ public final class NodeMetrics {
     gauge("files", "Files whose memory is this host's", lent, l -> l.status().regions());
   }
 
-  private void bytes(String way, ByteCounts counts) {
-    bytes("read", way, counts, ByteCounts::readBytes);
-    bytes("written", way, counts, ByteCounts::writtenBytes);
+  public void observe(CachedCopies cached) {
+    gauge("memory.cached.bytes", "Lent memory that cached copies use", cached, CachedCopies::bytes);
   }
 
-  private void bytes(
-      String direction, String way, ByteCounts counts, ToDoubleFunction<ByteCounts> value) {
+  /**
+   * @param transfers by the other host; the caller keeps it reachable
+   */
+  public void observeTransfers(Supplier<Map<NodeId, RemoteTraffic.Bytes>> transfers) {
+    counter(
+        "transfer.read.bytes",
+        "File data that this daemon has read from other hosts",
+        transfers,
+        t -> t.get().values().stream().mapToLong(RemoteTraffic.Bytes::readBytes).sum());
+    counter(
+        "transfer.written.bytes",
+        "File data that this daemon has written to other hosts",
+        transfers,
+        t -> t.get().values().stream().mapToLong(RemoteTraffic.Bytes::writtenBytes).sum());
+  }
+
+  private <T> void bytes(String direction, String way, T counts, ToDoubleFunction<T> value) {
     FunctionCounter.builder(PREFIX + direction + ".bytes", counts, value)
         .description("Bytes of files that were " + direction + ", by way")
         .tag("way", way)
@@ -219,19 +238,19 @@ public final class NodeMetrics {
   public void observe(MetadataClient metadata, KnownPeers peers) {
     gauge(
         "leased.inodes",
-        "Inodes whose attributes or directory entries this node has cached under a lease",
+        "Inodes whose attributes or directory entries this daemon has cached under a lease",
         metadata,
         MetadataClient::leasedInodes);
     gauge(
         "cache.lease.age.seconds",
-        "How long this node has been allowed to cache without a gap; 0 while a renewal is late",
+        "How long this daemon has been allowed to cache without a gap; 0 while a renewal is late",
         metadata,
         client -> client.leaseAgeNanos() / 1e9);
-    gauge("nodes.up", "Living nodes of the cluster", peers, p -> p.count(true));
-    gauge("nodes.down", "Nodes of the cluster that do not live", peers, p -> p.count(false));
+    gauge("nodes.up", "Hosts of the cluster that are up", peers, p -> p.count(true));
+    gauge("nodes.down", "Hosts of the cluster that are down", peers, p -> p.count(false));
     gauge(
         "metadata.reachable",
-        "1 if the metadata service answers this node",
+        "1 if the metadata service answers this daemon",
         peers,
         p -> p.isServiceReachable() ? 1 : 0);
   }

@@ -63,7 +63,7 @@ public final class PageData implements WebPage.Source, AutoCloseable {
       report.collect(history);
     } catch (RuntimeException e) {
       if (!thread.isShutdown()) {
-        LOG.error("Could not ask the nodes what they did", e); // it would end the timer
+        LOG.error("Could not ask the hosts for their history", e); // it would end the timer
       }
     }
   }
@@ -102,6 +102,8 @@ public final class PageData implements WebPage.Source, AutoCloseable {
     columns.put("readMicros", column(points, s -> s.getReads().getMeanMicros()));
     columns.put("writeMicros", column(points, s -> s.getWrites().getMeanMicros()));
     columns.put("usedBytes", column(points, ActivitySample::getUsedBytes));
+    columns.put("cachedBytes", column(points, ActivitySample::getCachedBytes));
+    columns.put("transferredBytes", column(points, ActivitySample::getTransferredBytes));
     columns.put("cacheReadBytes", column(points, ActivitySample::getCacheReadBytes));
     columns.put("diskReadBytes", column(points, ActivitySample::getDiskReadBytes));
     columns.put("loadedBytes", column(points, ActivitySample::getLoadedBytes));

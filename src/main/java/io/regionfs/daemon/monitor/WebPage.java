@@ -48,7 +48,7 @@ public final class WebPage implements AutoCloseable {
 
   private static final Set<String> NEED_TOKEN = Set.of("/", "/now.json", "/history.json");
   private static final String NO_TOKEN =
-      "use the URL with its token, which was printed at the start; a node or replica also has it in"
+      "use the URL with its token, which was printed at the start; a daemon or metadata replica also has it in"
           + " the file page-url of its state directory";
 
   /**

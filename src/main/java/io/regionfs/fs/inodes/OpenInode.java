@@ -526,6 +526,11 @@ public final class OpenInode {
     return region.mayBeCopied();
   }
 
+  /** Counts a program's open for the hit rate of the cached copies. Needs no lock. */
+  public void countOpen() {
+    region.countOpen();
+  }
+
   /** Whether the file had an origin when this node last looked. Needs no lock. */
   public boolean hasOrigin() {
     return region.hasOrigin();

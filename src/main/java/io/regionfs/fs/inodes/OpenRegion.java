@@ -165,6 +165,13 @@ final class OpenRegion {
     return sealed;
   }
 
+  void countOpen() {
+    Attributes known = sealed;
+    if (known != null) {
+      regions.countSealedOpen(known);
+    }
+  }
+
   /** Whether the file had an origin when this node last looked. Needs no lock. */
   boolean hasOrigin() {
     Attributes known = sealed;

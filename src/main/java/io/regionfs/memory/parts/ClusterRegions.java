@@ -105,6 +105,14 @@ public final class ClusterRegions implements Regions {
   }
 
   @Override
+  public void countSealedOpen(Attributes file) {
+    SealedCache known = cache;
+    if (known != null) {
+      known.countOpen(file);
+    }
+  }
+
+  @Override
   @MustBeClosed
   public Region openSealed(Attributes file) {
     OriginReader loader = originReader;

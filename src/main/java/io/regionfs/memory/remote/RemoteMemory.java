@@ -4,6 +4,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.RegionStat;
+import io.regionfs.memory.ByteCounts;
 import io.regionfs.memory.CardTableLayout;
 import io.regionfs.memory.MappedBuffer.Local;
 import io.regionfs.memory.Region;
@@ -380,8 +381,9 @@ public final class RemoteMemory implements AutoCloseable {
     if (stamps) {
       stampedMillis = now;
     }
-    homes.traffic().oneSided().read(batch.bytesRead());
-    homes.traffic().oneSided().written(batch.bytesWritten());
+    ByteCounts counts = at.remote.transfers().traffic().oneSided();
+    counts.read(batch.bytesRead());
+    counts.written(batch.bytesWritten());
   }
 
   private void postMarks(View at, MemoryBatch batch) throws TransferException {

@@ -119,7 +119,7 @@ final class RemoteRegion implements Region {
             caller,
             homes.options(),
             access.workspaces(),
-            homes.traffic(),
+            homes.traffic().with(home),
             homes.pace(home));
     WriteLeases leases = target.bufferLease() == BufferLease.NONE ? access.leases() : null;
     this.leased = leases == null ? null : new LeasedWrites(homes.environment(), this, leases);

@@ -446,7 +446,14 @@ public final class RemoteRegions implements Regions {
         link -> {
           Staged place = caller.once(link, open, homes.options().attempt()).getStaged();
           MappedBuffer buffer = MappedBuffer.make(fabric, RemoteRing.BUFFER_BYTES);
-          return new RemoteRing(homes.options().attempt(), host, link, place, bytes, buffer);
+          return new RemoteRing(
+              homes.options().attempt(),
+              host,
+              link,
+              place,
+              bytes,
+              buffer,
+              traffic().with(host).oneSided());
         });
   }
 

@@ -4,6 +4,7 @@ import io.regionfs.base.model.Errno;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.base.posix.RawMemory;
+import io.regionfs.memory.ByteCounts;
 import io.regionfs.memory.MappedBuffer;
 import io.regionfs.memory.homes.HomeConnection;
 import io.regionfs.net.verbs.Batch;
@@ -26,6 +27,7 @@ public final class RemoteRing implements AutoCloseable {
   private final int ringBytes;
   private final MappedBuffer buffer;
   private final Batch batch;
+  private final ByteCounts counts;
 
   /**
    * @param buffer of {@link #BUFFER_BYTES}; closed with this object
@@ -36,7 +38,9 @@ public final class RemoteRing implements AutoCloseable {
       HomeConnection link,
       Staged place,
       int ringBytes,
-      MappedBuffer buffer) {
+      MappedBuffer buffer,
+      ByteCounts counts) {
+    this.counts = counts;
     this.deadline = deadline;
     this.host = host;
     this.link = link;
@@ -58,6 +62,7 @@ public final class RemoteRing implements AutoCloseable {
       int length = Math.min(Math.min(bytes.length - done, ringBytes - offset), BUFFER_BYTES - 1);
       RawMemory.put(buffer.address(), bytes, done, length);
       transfer(place.getAddress() + offset, length);
+      counts.written(length);
       done += length;
     }
   }

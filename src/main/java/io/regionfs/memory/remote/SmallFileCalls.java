@@ -10,6 +10,7 @@ import io.regionfs.memory.SmallRead;
 import io.regionfs.memory.homes.HomeClient;
 import io.regionfs.memory.homes.HomeConnection;
 import io.regionfs.memory.homes.HomeRetryExecutor;
+import io.regionfs.memory.homes.RemoteTraffic;
 import io.regionfs.net.rpc.Payload;
 import io.regionfs.net.rpc.RpcException;
 import io.regionfs.net.rpc.RpcTransport;
@@ -91,26 +92,27 @@ final class SmallFileCalls {
   /** If the call fails, the result is empty and the payload has no memory. */
   private FileBytesList call(NodeId home, ReadFiles.Builder ask, @Nullable Payload payload) {
     FileBytesList[] reply = {FileBytesList.getDefaultInstance()};
-    boolean answered = homes.tryOnce(home, link -> reply[0] = call(link, ask, payload));
+    boolean answered = homes.tryOnce(home, link -> reply[0] = call(home, link, ask, payload));
     if (!answered && payload != null) {
       payload.close(); // the host may still write it
     }
     return reply[0];
   }
 
-  private FileBytesList call(HomeConnection link, ReadFiles.Builder ask, @Nullable Payload payload)
+  private FileBytesList call(
+      NodeId home, HomeConnection link, ReadFiles.Builder ask, @Nullable Payload payload)
       throws RpcException, InterruptedException {
     HomeCall call = HomeCall.newBuilder().setReadFiles(ask).build();
     FileBytesList reply =
         caller
             .once(link, call, homes.options().attemptFor(RpcTransport.MAX_CALL_BYTES), payload)
             .getFiles();
-    count(reply, payload != null && payload.hasMemory() ? payload.capacity() : 0);
+    count(home, reply, payload != null && payload.hasMemory() ? payload.capacity() : 0);
     return reply;
   }
 
   /** EPROTO if the reply names more bytes of a payload than the host could write. */
-  private void count(FileBytesList reply, int offered) {
+  private void count(NodeId home, FileBytesList reply, int offered) {
     long bytes = 0;
     for (FileBytes file : reply.getFilesList()) {
       bytes +=
@@ -120,7 +122,8 @@ final class SmallFileCalls {
       throw new FsException(Errno.EPROTO, "the host claims a payload of " + bytes + " bytes");
     }
     if (bytes > 0) {
-      (reply.getInPayload() ? homes.traffic().oneSided() : homes.traffic().calls()).read(bytes);
+      RemoteTraffic.Peer traffic = homes.traffic().with(home);
+      (reply.getInPayload() ? traffic.oneSided() : traffic.calls()).read(bytes);
     }
   }
 }

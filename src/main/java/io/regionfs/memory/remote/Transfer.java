@@ -86,7 +86,7 @@ final class Transfer implements AutoCloseable {
       HomeClient caller,
       RemoteOptions options,
       ScratchPool<Workspace> workspaces,
-      RemoteTraffic traffic,
+      RemoteTraffic.Peer traffic,
       Pace pace) {
     /** The caller closes the transfer at the end of the attempt. */
     @MustBeClosed
@@ -135,7 +135,7 @@ final class Transfer implements AutoCloseable {
     return source.target().inode();
   }
 
-  RemoteTraffic traffic() {
+  RemoteTraffic.Peer traffic() {
     return source.traffic();
   }
 

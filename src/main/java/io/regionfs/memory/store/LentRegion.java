@@ -5,6 +5,7 @@ import io.regionfs.base.model.ExtentSet;
 import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
 import io.regionfs.base.model.RegionStat;
+import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.memory.BackingFile;
 import io.regionfs.memory.BufferLease;
@@ -23,6 +24,7 @@ import io.regionfs.memory.store.slots.RegionSlot;
 import io.regionfs.memory.store.slots.SlotTable;
 import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.Fabric;
+import java.lang.foreign.Arena;
 import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.Executor;
@@ -228,6 +230,23 @@ public final class LentRegion {
       } else {
         memory.bytes().read(offset, bytes, bounceBuffer, sink);
       }
+    } finally {
+      lock.unlockShared();
+    }
+  }
+
+  /** An aligned word near the start, for display only. 0 if it cannot be read at once. */
+  public long peekWord(int offset) {
+    if (lock.isWantedExclusively() || !lock.sharedIfAlive()) {
+      return 0;
+    }
+    try (Arena arena = Arena.ofConfined()) {
+      if (memory.hasNoFile() || lock.refusesEverything()) {
+        return 0;
+      }
+      long start = arena.allocate(offset + Long.BYTES, Long.BYTES).address();
+      var _ = host.files().readStart(inode, start, offset + Long.BYTES);
+      return RawMemory.getLong(start + offset);
     } finally {
       lock.unlockShared();
     }

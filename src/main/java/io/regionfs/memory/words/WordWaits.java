@@ -106,7 +106,7 @@ public final class WordWaits implements AutoCloseable {
     private WordWaiter describe(Place place, int pid) {
       boolean atLeast = until.low() != until.high();
       Instant since = Instant.ofEpochMilli(sinceMillis);
-      return new WordWaiter(place.inode, place.offset, pid, since, atLeast, until);
+      return new WordWaiter(place.inode, place.offset, pid, since, atLeast, until, false);
     }
 
     private void onValue(long value) {

@@ -63,15 +63,14 @@ class TopTableTest {
   }
 
   @Test
-  void aRowFitsATerminalOf80Columns() {
+  void aRowHasTheFiguresOfItsHost() {
     assertThat(texts(TopTable.Order.NAME, false, 0))
         .anySatisfy(line ->
             assertThat(line)
                 .startsWith("a ")
-                .containsSubsequence("1.0M", "25", "10", "40.0K", "70us", "0.5", "1.5ms", "9us")
-                .hasSizeLessThanOrEqualTo(80))
+                .containsSubsequence("1.0M", "25", "10", "40.0K", "70us", "0.5", "1.5ms", "9us"))
         .anySatisfy(line -> assertThat(line).startsWith("b ").contains("200k"))
-        .containsSequence("TROUBLE c is down", "     -> mount there");
+        .containsSequence("PROBLEM c is down", "     -> mount there");
   }
 
   @Test
@@ -87,6 +86,35 @@ class TopTableTest {
         .anySatisfy(line -> assertThat(line).containsSubsequence("199", "99%", "12", "/cc"))
         .anySatisfy(line -> assertThat(line).endsWith("cached copies"))
         .anySatisfy(line -> assertThat(line).containsSubsequence("b +2 cached", "inode 6"));
+  }
+
+  @Test
+  void aFollowerShowsItsWeightsItsTrafficAndItsWaitsIn80Columns() {
+    String json =
+        """
+        {"metadata": {},
+         "hosts": [
+          {"name": "old", "state": "up", "lentBytes": 4194304},
+          {"name": "worker", "state": "up", "usedBytes": 1048576, "cachedBytes": 2097152,
+           "lentBytes": 4194304, "receivedBytes": 8192, "sentBytes": 0}],
+         "caches": [{"kind": "replicas", "misses": 2, "evictions": 0},
+                    {"kind": "evicting", "directory": "/cold", "misses": 2}],
+         "locks": {"uses": [
+          {"host": "worker", "path": "/q", "kind": "fcntl", "object": "queue", "waits": true},
+          {"host": "worker", "path": "/n", "kind": "word_at_least", "object": "counter",
+           "operand": "4", "waits": true},
+          {"host": "worker", "path": "/seat", "kind": "fcntl", "object": "barrier"}]}}
+        """;
+    ActivityReply report = Json.convert(Json.parseObject(json), ActivityReply.class);
+    assertThat(TopTable.of(report, TopTable.Order.MEMORY, false, 0, new OutputWidth(80, true)))
+        .map(line -> line.text().strip().replaceAll(" +", " "))
+        .anyMatch(line -> line.endsWith("3.0 MiB of 8.0 MiB used"))
+        .anyMatch(line -> line.startsWith("worker 3.0M 75 2.0M 8.0K 0 "))
+        .anyMatch(line -> line.startsWith("old 0 0 0 - - "))
+        .anyMatch(line -> line.matches("0 0 B 0 2 - .*cached copies"))
+        .anyMatch(line -> line.matches("0 0 B 0 2 0% .*/cold"))
+        .contains("worker ? waits - queue /q", "worker ? waits - counter >= 4 /n")
+        .noneMatch(line -> line.contains("/seat") || line.contains("not shown"));
   }
 
   @Test

@@ -76,7 +76,7 @@ class BrowserIT {
       assertThat(html)
           .contains("<title>RegionFS</title>", "1 of 2 hosts up", "✕ down", "is &lt;b&gt;down&lt;")
           .contains("<bdi>/a \"b\" 'c'\\n&lt;img src=x onerror=document.title='broken'&gt;</bdi>")
-          .contains("<canvas", "1 problem:", "6 files", "3 copies", "class=\"copies named\"")
+          .contains("<canvas", "1 problem:", "6 files", "3 replicas", "class=\"copies named\"")
           .contains(
               "<code>--state-dir</code>",
               "<code>regionfs find --away</code>",
@@ -84,6 +84,8 @@ class BrowserIT {
           .contains("Reads/s", "Read throughput", ">75%<", "host-2; cached at host-1")
           .contains(
               ">90%<", ">3 MiB<", "class=\"cached named\"", "256 MiB free", "✕ failing", ">5 min<")
+          .contains(">768 MiB of 1 GiB,<", "receives 6 MiB/s", ">queue<")
+          .doesNotContain("/seat")
           .contains(">from memory<", ">from disks<", ">from origins<")
           .contains(
               ">41 +2<",

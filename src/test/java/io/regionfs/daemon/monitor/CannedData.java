@@ -46,11 +46,40 @@ final class CannedData implements WebPage.Source {
       new Locks(
           List.of(
               new Locks.Use(
-                  5, FILE, "<i>", false, "fcntl", true, 8, null, null, 3, List.of(41L), 7_000L),
+                  5,
+                  FILE,
+                  "<i>",
+                  false,
+                  "fcntl",
+                  null,
+                  true,
+                  8,
+                  null,
+                  null,
+                  3,
+                  List.of(41L),
+                  7_000L),
               new Locks.Use(
-                  6, null, "host-1", true, "flock", false, 0, null, null, 1, List.of(), null),
+                  6, null, "host-1", true, "flock", null, false, 0, null, null, 1, List.of(), null),
               new Locks.Use(
-                  6, null, "host-1", true, "word_at_least", false, 16, 23L, "9", 1, List.of(), 0L)),
+                  6,
+                  null,
+                  "host-1",
+                  true,
+                  "word_at_least",
+                  null,
+                  false,
+                  16,
+                  23L,
+                  "9",
+                  1,
+                  List.of(),
+                  0L),
+              new Locks.Use(
+                  7, "/q", "host-1", true, "fcntl", "queue", true, 24, 31L, null, 1, List.of(), 0L),
+              new Locks.Use(
+                  8, "/seat", "host-1", false, "fcntl", "barrier", true, 64, 71L, null, 1,
+                  List.of(), 0L)),
           2,
           List.of("<u>"));
 
@@ -74,6 +103,8 @@ final class CannedData implements WebPage.Source {
             Map.entry("copyBytes", 1 << 27),
             Map.entry("cachedFiles", 9),
             Map.entry("cachedBytes", 1 << 28),
+            Map.entry("receivedBytes", 6 << 20),
+            Map.entry("sentBytes", 0),
             Map.entry("passthroughFiles", 1),
             Map.entry("reads", requests(1234)),
             Map.entry("writes", requests(0)),

@@ -17,7 +17,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class ClusterLocksTest {
-  private static ClusterNode node(int id, boolean alive) {
+  static ClusterNode node(int id, boolean alive) {
     InetSocketAddress address = InetSocketAddress.createUnresolved("unused", id);
     return new ClusterNode(
         new NodeId(id), "h" + id, address, address, alive, 0, 0, 0, "", false, false, "", false);
@@ -46,6 +46,40 @@ class ClusterLocksTest {
     assertThat(locks.uses())
         .extracting(Locks.Use::host, Locks.Use::path)
         .containsExactly(tuple("h1", null));
+  }
+
+  @Test
+  void objectsAreNamedByTheirLabelsAndTheSeatsOfABarrierComeLast() {
+    LockUse.Builder word = LockUse.newBuilder().setKind(LockUse.Kind.WORD_AT_LEAST).setWaits(true);
+    LockUses.Builder uses =
+        LockUses.newBuilder()
+            .addUses(LockUse.newBuilder().setInode(5).setKind(LockUse.Kind.FCNTL))
+            .addUses(word.setInode(5))
+            .addUses(word.setInode(6))
+            .addUses(word.setInode(7))
+            .addUses(word.setInode(8).setParty(true))
+            .addUses(LockUse.newBuilder().setInode(6).setKind(LockUse.Kind.FLOCK));
+    ClusterLocks all =
+        new ClusterLocks(
+            List.of(new Host(node(1, true), Activity.newBuilder().setLocks(uses).build(), "")));
+    all.findObjects((hosts, query) -> {
+      assertThat(query.getLabelsOfList()).containsExactly(5L, 6L, 7L, 8L);
+      Activity.Builder home =
+          Activity.newBuilder()
+              .putLabels(5, 0x52465302_00000009L)
+              .putLabels(6, 0x52465305_00000000L)
+              .putLabels(7, 0x52465363_00000000L);
+      return List.of(new Host(node(1, true), home.build(), ""));
+    });
+    assertThat(all.unnamed().uses())
+        .extracting(Locks.Use::inode, Locks.Use::object, Locks.Use::tracksUser)
+        .containsExactly(
+            tuple(5L, "barrier", false),
+            tuple(6L, null, false),
+            tuple(6L, "queue", false),
+            tuple(7L, null, false),
+            tuple(8L, "barrier", false),
+            tuple(5L, "barrier", true));
   }
 
   @Test

@@ -1,21 +1,26 @@
 package io.regionfs.daemon.monitor.activity;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.regionfs.base.model.NodeId;
 import io.regionfs.fs.fuse.activity.Latencies;
+import io.regionfs.memory.homes.RemoteTraffic;
 import io.regionfs.proto.ActivitySample;
 import io.regionfs.proto.CacheCounts;
 import io.regionfs.proto.Requests;
+import io.regionfs.proto.Transfers;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.ToLongFunction;
 
 /**
  * Makes rates of the counters of a node: of the last seconds, and in steps of ten seconds of the
- * last hour. Needs less than 200 KiB. Safe for use by many threads.
+ * last hour. Needs less than 200 KiB, and 5 KiB per other host. Safe for use by many threads.
  */
 final class ActivityLog {
   static final int MOST_SECONDS = 60;
@@ -28,7 +33,9 @@ final class ActivityLog {
    *
    * @param nanos the moment, as {@link System#nanoTime}
    * @param usedBytes memory that files use at this moment
+   * @param cachedBytes the same for cached copies
    * @param caches of all caches with an origin together
+   * @param transfers by the other host
    */
   record Counters(
       long nanos,
@@ -38,7 +45,9 @@ final class ActivityLog {
       long readBytes,
       long writtenBytes,
       long usedBytes,
-      CacheCounts caches) {}
+      long cachedBytes,
+      CacheCounts caches,
+      Map<NodeId, RemoteTraffic.Bytes> transfers) {}
 
   private record Step(long endNanos, ActivitySample rates) {}
 
@@ -64,7 +73,7 @@ final class ActivityLog {
       seconds.removeLast();
     }
     if (now.nanos - stepStart.nanos >= TimeUnit.SECONDS.toNanos(STEP_SECONDS)) {
-      steps.addLast(new Step(now.nanos, rates(stepStart, now).build()));
+      steps.addLast(new Step(now.nanos, rates(stepStart, now).clearTransfers().build()));
       stepStart = now;
       if (steps.size() > MOST_STEPS) {
         steps.removeFirst();
@@ -97,16 +106,40 @@ final class ActivityLog {
 
   private static ActivitySample.Builder rates(Counters start, Counters end) {
     double duration = Math.max(1e-3, (end.nanos - start.nanos) / 1e9);
+    Map<Integer, Transfers> transfers = transfers(start, end, duration);
     return ActivitySample.newBuilder()
+        .putAllTransfers(transfers)
+        .setTransferredBytes(
+            (float)
+                transfers.values().stream()
+                    .mapToDouble(one -> one.getReadBytes() + one.getWrittenBytes())
+                    .sum())
         .setReads(requests(end.reads.minus(start.reads), duration))
         .setWrites(requests(end.writes.minus(start.writes), duration))
         .setOthers(requests(end.others.minus(start.others), duration))
         .setReadBytes((float) ((end.readBytes - start.readBytes) / duration))
         .setWrittenBytes((float) ((end.writtenBytes - start.writtenBytes) / duration))
         .setUsedBytes(end.usedBytes)
+        .setCachedBytes(end.cachedBytes)
         .setCacheReadBytes(rate(start, end, CacheCounts::getReadBytes, duration))
         .setDiskReadBytes(rate(start, end, CacheCounts::getDiskReadBytes, duration))
         .setLoadedBytes(rate(start, end, CacheCounts::getLoadedBytes, duration));
+  }
+
+  private static Map<Integer, Transfers> transfers(Counters start, Counters end, double duration) {
+    Map<Integer, Transfers> rates = new HashMap<>();
+    end.transfers.forEach((host, now) -> {
+      RemoteTraffic.Bytes before = start.transfers.getOrDefault(host, RemoteTraffic.Bytes.NONE);
+      if (!now.equals(before)) {
+        rates.put(
+            host.value(),
+            Transfers.newBuilder()
+                .setReadBytes((float) ((now.readBytes() - before.readBytes()) / duration))
+                .setWrittenBytes((float) ((now.writtenBytes() - before.writtenBytes()) / duration))
+                .build());
+      }
+    });
+    return rates;
   }
 
   private static float rate(

@@ -2,7 +2,9 @@ package io.regionfs.daemon.monitor.activity;
 
 import com.google.protobuf.ByteString;
 import io.regionfs.base.model.Errno;
+import io.regionfs.base.model.FsException;
 import io.regionfs.base.model.InodeId;
+import io.regionfs.base.model.NodeId;
 import io.regionfs.base.threads.DaemonThreads;
 import io.regionfs.caching.copies.CacheStatus;
 import io.regionfs.caching.copies.CachedCopies;
@@ -13,11 +15,11 @@ import io.regionfs.fs.fuse.activity.BusyFiles;
 import io.regionfs.fs.fuse.activity.MountActivity;
 import io.regionfs.fs.fuse.activity.RecentNames;
 import io.regionfs.fs.fuse.protocol.Opcode;
-import io.regionfs.memory.ByteCounts;
 import io.regionfs.memory.homes.RemoteTraffic;
 import io.regionfs.memory.replication.Replicator;
 import io.regionfs.memory.store.BackupReplicas;
 import io.regionfs.memory.store.LentMemory;
+import io.regionfs.memory.store.LentRegion;
 import io.regionfs.memory.store.LentStatus;
 import io.regionfs.metadata.client.MetadataClient;
 import io.regionfs.net.rpc.ErrorReplies;
@@ -62,7 +64,8 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
   private final LentMemory lent;
   private final CachedCopies cached;
   private final Replicator replicator;
-  private final List<ByteCounts> ways;
+  private final RemoteTraffic remote;
+  private final Supplier<Map<NodeId, RemoteTraffic.Bytes>> transfers;
   private final CacheUses origins;
   private final OwnLockUses locks;
   private final Supplier<String> trouble;
@@ -87,6 +90,8 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
   /**
    * The caller closes the parameters, after this object.
    *
+   * @param remote the transfers for programs
+   * @param transfers those for all purposes, by the other host
    * @param trouble what is wrong with the node, for display; empty: nothing
    */
   public NodeActivity(
@@ -95,6 +100,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
       CachedCopies cached,
       Replicator replicator,
       RemoteTraffic remote,
+      Supplier<Map<NodeId, RemoteTraffic.Bytes>> transfers,
       CacheUses origins,
       MetadataClient metadata,
       Supplier<String> trouble) {
@@ -105,7 +111,8 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
     this.lent = lent;
     this.cached = cached;
     this.replicator = replicator;
-    this.ways = List.of(lent.traffic(), remote.oneSided(), remote.calls());
+    this.remote = remote;
+    this.transfers = transfers;
     this.trouble = trouble;
     this.log = new ActivityLog(counters());
     Future<?> _ = thread.scheduleAtFixedRate(this::count, 1, 1, TimeUnit.SECONDS);
@@ -122,9 +129,13 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
         activity.requests().of(Opcode.WRITE),
         activity.requests().others(Opcode.READ, Opcode.WRITE),
         activity.readBytes(),
-        ways.stream().mapToLong(ByteCounts::writtenBytes).sum(),
+        lent.traffic().writtenBytes()
+            + remote.oneSided().writtenBytes()
+            + remote.calls().writtenBytes(),
         lent.status().allocatedBytes(),
-        origins.together.get());
+        cached.bytes(),
+        origins.together.get(),
+        transfers.get());
   }
 
   private void count() {
@@ -136,7 +147,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
         busiest(MOST_FILES / 10); // so that their names are kept
       }
     } catch (RuntimeException e) {
-      LOG.error("Could not count what this node does", e); // an exception would end the timer
+      LOG.error("Could not count this daemon's activity", e); // an exception would end the timer
     }
   }
 
@@ -153,7 +164,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
     try {
       return Reply.newBuilder().setActivity(answer(query)).build();
     } catch (RuntimeException e) {
-      LOG.error("Could not tell what this node does", e);
+      LOG.error("Could not report this daemon's activity", e);
       return ErrorReplies.of(Errno.EIO, "the mount has failed; its log says why");
     }
   }
@@ -167,6 +178,12 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
     }
     if (query.hasLocks()) {
       answer.setLocks(withPaths(locks.answer(query.getLocks())));
+    }
+    for (long inode : query.getLabelsOfList()) {
+      long label = labelOf(inode);
+      if (ObjectLabel.kindOf(label) != null) {
+        answer.putLabels(inode, label);
+      }
     }
     return answer
         .setNow(log.latest(query.getSeconds()))
@@ -199,6 +216,16 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
       }
     }
     return named;
+  }
+
+  private long labelOf(long inode) {
+    LentRegion region = lent.findOrNull(new InodeId(inode));
+    try {
+      return region == null ? 0 : region.peekWord(ObjectLabel.OFFSET);
+    } catch (FsException e) {
+      LOG.debug("Cannot read the label of inode {}", inode, e);
+      return 0;
+    }
   }
 
   private boolean isCached(long inode) {
@@ -272,7 +299,7 @@ public final class NodeActivity implements RpcHandler, AutoCloseable {
     thread.shutdownNow();
     try {
       if (!thread.awaitTermination(CLOSE_SECONDS, TimeUnit.SECONDS)) {
-        LOG.warn("The thread that counts what this node does has not ended");
+        LOG.warn("The thread that counts this daemon's activity has not ended");
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

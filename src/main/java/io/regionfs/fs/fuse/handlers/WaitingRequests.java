@@ -179,7 +179,8 @@ final class WaitingRequests {
     WordWaiter describe() {
       boolean atLeast = !request.waitsForChange();
       int pid = file.thread() == 0 ? 0 : Processes.processOf(file.thread());
-      return new WordWaiter(file.inode(), load.offset(), pid, since, atLeast, load.until());
+      return new WordWaiter(
+          file.inode(), load.offset(), pid, since, atLeast, load.until(), request.isParty());
     }
   }
 

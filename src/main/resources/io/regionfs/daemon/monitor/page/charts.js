@@ -34,16 +34,20 @@ const Charts = (() => {
   const HALF_LABEL_PIXELS = 26;
   const MOST_READINGS = 5;
   const POWERS_OF_TWO = Array.from({length: 50}, (_, i) => 2 ** i);
+  /** The steps between ticks. None is finer than its format, so that no two ticks have the same label. */
+  const WHOLE_NUMBERS = Array.from({length: 10}, (_, i) => [1, 2, 5].map((digit) => digit * 10 ** i)).flat();
+  const TENTHS = [0.1, 0.2, 0.5, ...WHOLE_NUMBERS];
   const perSecond = (bytes) => `${Format.bytes(bytes)}/s`;
   const KINDS = [
-    {key: 'reads', title: 'Reads per second', text: Format.count},
+    {key: 'reads', title: 'Reads per second', text: Format.count, steps: TENTHS},
     {key: 'readBytes', title: 'Read throughput', text: perSecond, steps: POWERS_OF_TWO},
-    {key: 'readMicros', title: 'Read latency (mean)', text: Format.time, needs: 'reads'},
-    {key: 'writes', title: 'Writes per second', text: Format.count},
+    {key: 'readMicros', title: 'Read latency (mean)', text: Format.time, steps: WHOLE_NUMBERS, needs: 'reads'},
+    {key: 'writes', title: 'Writes per second', text: Format.count, steps: TENTHS},
     {key: 'writtenBytes', title: 'Write throughput', text: perSecond, steps: POWERS_OF_TWO},
-    {key: 'writeMicros', title: 'Write latency (mean)', text: Format.time, needs: 'writes'},
-    {key: 'others', title: 'Other requests per second', text: Format.count},
-    {key: 'usedBytes', title: 'Memory in use', text: Format.bytes, steps: POWERS_OF_TWO},
+    {key: 'writeMicros', title: 'Write latency (mean)', text: Format.time, steps: WHOLE_NUMBERS, needs: 'writes'},
+    {key: 'others', title: 'Other requests per second', text: Format.count, steps: TENTHS},
+    {key: 'transferredBytes', title: 'Transfers from and to other hosts', text: perSecond, steps: POWERS_OF_TWO},
+    {key: 'usedBytes', plus: 'cachedBytes', title: 'Memory in use, with cached copies', text: Format.bytes, steps: POWERS_OF_TWO},
   ];
 
   const SOURCES = {title: 'Throughput by source, of all hosts', text: perSecond, steps: POWERS_OF_TWO};
@@ -81,9 +85,10 @@ const Charts = (() => {
     const values = new Array(steps).fill(null);
     host.time.forEach((time, i) => {
       const idle = kind.needs && host[kind.needs][i] === 0;
-      values[Math.round((time - start) / STEP_SECONDS)] = idle ? null : host[kind.key]?.[i] ?? null;
+      const value = idle ? null : host[kind.key]?.[i] ?? null;
+      values[Math.round((time - start) / STEP_SECONDS)] = value === null ? null : value + (host[kind.plus]?.[i] ?? 0);
     });
-    // Nodes make their samples a little later than every ten seconds, so a step may have none.
+    // Hosts make their samples a little later than every ten seconds, so a step may have none.
     return values.map((value, i) => (value === null && values[i + 1] != null && i > 0 ? values[i - 1] : value));
   }
 
@@ -115,6 +120,12 @@ const Charts = (() => {
     });
   }
 
+  /** A sample without a neighbour makes no line, so it is drawn as a dot. */
+  function loneSamples(u, series) {
+    const values = u.data[series];
+    return [...values.keys()].filter((i) => values[i] != null && values[i - 1] == null && values[i + 1] == null);
+  }
+
   function options(kind, lines, box, reading) {
     const axis = {stroke: color('muted'), grid: {stroke: color('line'), width: 1}, ticks: {show: false}, font: '12px system-ui, sans-serif'};
     const fits = (u, time) => u.valToPos(time, 'x') + HALF_LABEL_PIXELS < u.bbox.width / devicePixelRatio;
@@ -127,15 +138,20 @@ const Charts = (() => {
     return {
       width: box.clientWidth,
       height: box.clientHeight,
-      padding: [10, 2, 0, 0],
+      padding: [10, 4, 0, 0],
       legend: {show: false},
       cursor: {y: false, points: {show: false}, drag: {x: false, y: false}, sync: {key: 'hour'}},
-      scales: {x: {time: false}, y: {range: (u, low, high) => [0, high > 0 ? high * 1.1 : 1]}},
+      scales: {x: {time: false}, y: {range: (u, low, high) => [0, Math.max(1, high * 1.1)]}},
       axes: [
         {...axis, size: 26, space: 58, incrs: TICK_SECONDS, values: times},
-        {...axis, size: widest, space: 32, values: (u, values) => values.map(kind.text), ...(kind.steps && {incrs: kind.steps})},
+        {...axis, size: widest, space: 32, values: (u, values) => values.map(kind.text), incrs: kind.steps},
       ],
-      series: [{}, ...lines.map((line) => ({stroke: line.color, width: line.named ? 1.5 : 1, points: {show: false}, spanGaps: Boolean(kind.needs)}))],
+      series: [{}, ...lines.map((line) => ({
+        stroke: line.color,
+        width: line.named ? 1.5 : 1,
+        points: {show: false, filter: loneSamples, size: 6, fill: line.color},
+        spanGaps: Boolean(kind.needs),
+      }))],
       hooks: {setCursor: [(u) => showReading(u, kind, lines, reading)]},
     };
   }

@@ -114,7 +114,7 @@ function showMap(map, host) {
   const used = Math.min(1, host.usedBytes / Math.max(1, host.lentBytes)) * width;
   const parts = files.map((file) => ({size: file.bytes, kind: '', text: nameOf(file).replace(/^.*\//, ''), title: nameOf(file)}));
   if (rest > 0) parts.push({size: rest, kind: 'rest', text: 'other files', title: 'other files'});
-  if (host.copyBytes > 0) parts.push({size: host.copyBytes, kind: 'copies', text: 'copies', title: "copies of other hosts' files"});
+  if (host.copyBytes > 0) parts.push({size: host.copyBytes, kind: 'copies', text: 'replicas', title: "replicas of other hosts' files"});
   parts.sort((a, b) => b.size - a.size);
   squarify(parts.map((part) => part.size), used, height).forEach((place, i) => {
     const part = parts[i];
@@ -137,16 +137,17 @@ function showHost(card, host) {
     return;
   }
   addFacts(add(title, 'p', 'figures'), [
-    `${Format.bytes(host.usedBytes)} of ${Format.bytes(host.lentBytes)}`,
+    `${Format.bytes(host.usedBytes + host.cachedBytes)} of ${Format.bytes(host.lentBytes)}`,
     host.cachedBytes > 0 && `${Format.bytes(host.cachedBytes)} cached`,
   ]);
   showMap(add(card, 'div', 'map'), host);
   const line = (...facts) => addFacts(add(card, 'p', 'figures'), facts);
-  line(`home of ${Format.of(host.files, 'file')}`, host.copies > 0 && `holds ${Format.of(host.copies, 'copy', 'copies')}`);
+  line(`home of ${Format.of(host.files, 'file')}`, host.copies > 0 && `holds ${Format.of(host.copies, 'replica')}`);
   for (const [kind, bytes] of [['reads', host.readBytes], ['writes', host.writtenBytes]]) {
     const {rate, meanMicros} = host[kind];
     line(`${Format.count(rate)} ${kind}/s`, `${Format.bytes(bytes)}/s`, rate > 0 && Format.time(meanMicros));
   }
+  if (host.receivedBytes != null) line(`receives ${Format.bytes(host.receivedBytes)}/s`, `sends ${Format.bytes(host.sentBytes)}/s`);
   if (host.cachedFiles > 0) line(Format.of(host.cachedFiles, 'cached copy', 'cached copies'));
   if (host.passthroughFiles > 0) line(`${Format.of(host.passthroughFiles, 'file')} open by passthrough`);
 }
@@ -166,13 +167,19 @@ function showTable(section, rows, columns) {
   });
 }
 
+/** As in `top`: a host's first open of a sealed file has to miss, so first opens alone give no rate. */
+function hitRate({kind, hits, misses, evictions}) {
+  const onlyFirstOpens = kind === 'replicas' && hits === 0 && !evictions;
+  return hits + misses === 0 || onlyFirstOpens ? '-' : `${Math.floor((100 * hits) / (hits + misses))}%`;
+}
+
 /** The cached copies hold the memory of all caches with an origin, and count their opens again. Beside those, they are only a note. */
 function showCaches(caches) {
   const copies = caches.some((cache) => cache.kind === 'origin') && caches.find((cache) => cache.kind === 'replicas');
   const optional = (key, format) => (cache) => ((cache[key] ?? null) === null ? null : format(cache[key]));
   showTable(find('caches'), caches.filter((cache) => cache !== copies), [
     ['Cache', (cache) => (cache.directory === null ? 'cached copies' : visible(cache.directory))],
-    ['Hit rate', ({hits, misses}) => (hits + misses === 0 ? '-' : `${Math.floor((100 * hits) / (hits + misses))}%`)],
+    ['Hit rate', hitRate],
     ['Hits', optional('hits', Format.count)],
     ['Misses', optional('misses', Format.count)],
     ['From the origin', optional('loadedBytes', Format.bytes)],
@@ -206,8 +213,9 @@ function showPersisted(directories, now) {
   ]);
 }
 
-function lockText({kind, exclusive, first, last, operand}) {
-  if (operand !== null) return `word at ${first} ${kind === 'word_at_least' ? '≥' : '≠'} ${operand}`;
+function lockText({kind, object, exclusive, first, last, operand}) {
+  if (object && object !== 'counter') return object;
+  if (operand !== null) return `${object ?? `word at ${first}`} ${kind === 'word_at_least' ? '≥' : '≠'} ${operand}`;
   const lock = `${exclusive ? 'exclusive' : 'shared'} ${kind}`;
   return first === 0 && last === null ? lock : `${lock}, bytes ${first}-${last ?? 'end'}`;
 }
@@ -218,12 +226,13 @@ function showLocks({uses, omitted, silent}) {
     const more = use.count - Math.max(1, named.length);
     return (named.join(', ') || '?') + (more > 0 ? ` +${more}` : '');
   };
-  showTable(find('locks'), uses, [
+  const tracksUser = (use) => !use.waits && ['queue', 'barrier'].includes(use.object);
+  showTable(find('locks'), uses.filter((use) => !tracksUser(use)), [
     ['File', nameOf],
     ['Host', (use) => use.host],
     ['Process', processes],
     ['State', (use) => (use.waits ? 'waits' : 'holds')],
-    ['Lock or word', lockText],
+    ['Object', lockText],
     ['For', (use) => (use.ageMillis === null ? null : Format.age(use.ageMillis / 1000))],
   ]);
   const gaps = [
@@ -269,7 +278,7 @@ function showMetadata(service) {
 function showNow(report) {
   report.hosts.sort((a, b) => a.name.localeCompare(b.name, undefined, {numeric: true}));
   const up = report.hosts.filter((host) => host.state === 'up');
-  const sum = (key) => Format.bytes(up.reduce((total, host) => total + host[key], 0));
+  const sum = (...keys) => Format.bytes(up.flatMap((host) => keys.map((key) => host[key])).reduce((a, b) => a + b, 0));
   const time = new Date(report.time).toLocaleTimeString([], {hour12: false});
   const problems = report.trouble.length;
   const summary = find('summary');
@@ -279,7 +288,7 @@ function showNow(report) {
   addFacts(summary, [
     `${up.length} of ${Format.of(report.hosts.length, 'host')} up`,
     report.metadata.reachable && Format.of(report.metadata.inodes - 1, 'file'), // without the root, as status counts
-    `${sum('usedBytes')} of ${sum('lentBytes')} used`,
+    `${sum('usedBytes', 'cachedBytes')} of ${sum('lentBytes')} used`,
     up.some((host) => host.cachedBytes > 0) && `${sum('cachedBytes')} cached`,
     time,
   ]);
@@ -320,6 +329,7 @@ function follow(address, millis, show) {
 
 follow('now.json', NOW_MILLIS, showNow);
 follow('history.json', HISTORY_MILLIS, (history) => {
+  find('no-samples').hidden = Object.keys(history).length > 0;
   Charts.show(find('charts'), find('legend'), history);
   Charts.showSources(find('sources'), history);
 });

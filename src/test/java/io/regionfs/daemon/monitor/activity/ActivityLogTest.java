@@ -2,11 +2,15 @@ package io.regionfs.daemon.monitor.activity;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.regionfs.base.model.NodeId;
 import io.regionfs.fs.fuse.activity.RequestCounts;
 import io.regionfs.fs.fuse.protocol.Opcode;
+import io.regionfs.memory.homes.RemoteTraffic.Bytes;
 import io.regionfs.proto.ActivitySample;
 import io.regionfs.proto.CacheCounts;
+import io.regionfs.proto.Transfers;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
@@ -25,11 +29,13 @@ class ActivityLogTest {
         readBytes,
         0,
         now,
+        7,
         CacheCounts.newBuilder()
             .setReadBytes(readBytes)
             .setDiskReadBytes(readBytes / 2)
             .setLoadedBytes(readBytes / 4)
-            .build());
+            .build(),
+        Map.of(new NodeId(2), new Bytes(readBytes, readBytes / 4), new NodeId(3), new Bytes(9, 9)));
   }
 
   private void second(int reads) {
@@ -51,6 +57,20 @@ class ActivityLogTest {
         .singleElement()
         .extracting("cacheReadBytes", "diskReadBytes", "loadedBytes")
         .containsExactly(4096f, 2048f, 1024f);
+  }
+
+  @Test
+  void transfersAreByHostNowAndOneSumInTheHistory() {
+    for (int i = 0; i < 10; i++) {
+      second(1);
+    }
+    assertThat(log.latest(1).getTransfersMap())
+        .isEqualTo(
+            Map.of(2, Transfers.newBuilder().setReadBytes(4096).setWrittenBytes(1024).build()));
+    assertThat(log.history(60, now))
+        .singleElement()
+        .extracting("transferredBytes", "transfersCount", "cachedBytes")
+        .containsExactly(5120f, 0, 7L);
   }
 
   @Test
