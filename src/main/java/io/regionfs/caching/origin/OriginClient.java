@@ -480,12 +480,12 @@ public final class OriginClient implements OriginReader, AutoCloseable {
     return here != null && here.node.equals(host) ? here.service : null;
   }
 
-  /** A host that does not answer counts as one that has answered EAGAIN. */
   /** What other hosts have read for this one from their origins and disks. */
   public RemoteTraffic traffic() {
     return traffic;
   }
 
+  /** A host that does not answer counts as one that has answered EAGAIN. */
   private Reply ask(ClusterNode host, InodeId cache, OriginCall.Builder call, Duration deadline) {
     Request request = Request.newBuilder().setClientId(1).setOrigin(call).build();
     OriginService service = serviceOf(host.id());

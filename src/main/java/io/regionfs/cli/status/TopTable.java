@@ -209,7 +209,7 @@ final class TopTable {
             figure("READS/s"),
             figure("R-B/s"),
             figure("R-LAT").optional(5),
-            figure("WRITES/s"),
+            figure("WRITES/s").optional(7),
             figure("W-B/s"),
             figure("W-LAT").optional(4),
             figure("OTHER/s").optional(3),

@@ -63,12 +63,13 @@ class TopTableTest {
   }
 
   @Test
-  void aRowHasTheFiguresOfItsHost() {
+  void aRowFitsATerminalOf80Columns() {
     assertThat(texts(TopTable.Order.NAME, false, 0))
         .anySatisfy(line ->
             assertThat(line)
                 .startsWith("a ")
-                .containsSubsequence("1.0M", "25", "10", "40.0K", "70us", "0.5", "1.5ms", "9us"))
+                .containsSubsequence("1.0M", "25", "10", "40.0K", "70us", "0.5", "1.5ms")
+                .hasSizeLessThanOrEqualTo(80))
         .anySatisfy(line -> assertThat(line).startsWith("b ").contains("200k"))
         .containsSequence("PROBLEM c is down", "     -> mount there");
   }
