@@ -11,6 +11,7 @@ import sys
 from pathlib import Path
 
 import jobs_report
+import kv_report
 import sync_report
 import training_report
 import transfer_report
@@ -647,6 +648,7 @@ for microseconds in DELAYS:
         if os.path.exists(path(f"memory-{microseconds}/{name}.done")):
             memory(name, microseconds)
 figures.update(sync_report.report(Path(out), median_of))
+figures.update(kv_report.report(Path(out), median_of))
 figures.update(transfer_report.report(Path(out), median_of))
 if there("mapping.scan"):
     mapping()
