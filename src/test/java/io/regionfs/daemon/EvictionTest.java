@@ -238,6 +238,29 @@ class EvictionTest {
     assertThat(beta.files().lookup(cache, Name.of("unused")).inode()).isEqualTo(unused);
   }
 
+  /** No single round of eviction frees enough, because a directory must be empty first. */
+  @Test
+  void nestedDirectoriesAreEvictedUnderAQuotaThatIsSetLater() {
+    for (int i = 0; i < 12; i++) {
+      write(alpha, directory(directory(cache, "key" + i), "sub"), 0);
+    }
+    limit(5, 0);
+
+    assertThat(exists(write(beta, cache, 0))).isTrue();
+  }
+
+  @Test
+  void nothingIsEvictedIfDirectoriesThatMustStayExceedTheQuota() {
+    ModelFile entry = write(alpha, directory(cache, "key"), 0);
+    for (int i = 0; i < 4; i++) {
+      set(write(alpha, directory(cache, "kept" + i), 0).inode, "pinned", "1");
+    }
+    limit(5, 0);
+
+    assertFails(Errno.EDQUOT, () -> write(beta, cache, 0));
+    assertThat(exists(entry)).isTrue();
+  }
+
   @Test
   void writersOfSeveralHostsShareAQuota() {
     limit(0, 8 * FILE_BYTES);

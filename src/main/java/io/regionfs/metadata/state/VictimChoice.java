@@ -6,6 +6,7 @@ import io.regionfs.metadata.CommandDescription;
 import io.regionfs.metadata.state.EvictionIndex.File;
 import io.regionfs.metadata.state.EvictionIndex.Tree;
 import io.regionfs.metadata.state.commands.EvictCommand;
+import io.regionfs.metadata.state.commands.Leftovers;
 import io.regionfs.metadata.state.records.Directory;
 import io.regionfs.metadata.state.records.Inode;
 import io.regionfs.metadata.state.records.Inodes;
@@ -26,6 +27,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.IntPredicate;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * Chooses the least recently opened files that give a host or a quota room. Changes nothing. For
@@ -61,7 +63,7 @@ public final class VictimChoice {
   /**
    * @param gain what the removal of a file frees; {@link Use#NONE}: the file is of no use
    * @param spared the inodes that need the room
-   * @param leftovers whether {@link io.regionfs.metadata.state.commands.Leftovers} are chosen too
+   * @param leftovers whether {@link Leftovers} are chosen too
    */
   private record Need(
       Predicate<Tree> trees,
@@ -132,7 +134,7 @@ public final class VictimChoice {
         .toList();
   }
 
-  /** For the first quota that has no room for a command. No files if they would not be enough. */
+  /** For the first quota that has no room for a command. No files if no eviction can be enough. */
   public Chosen forQuotas(Operation operation) {
     QuotaDemand demand = QuotaDemand.of(inodes, operation);
     for (Quota quota : demand.quotas()) {
@@ -140,17 +142,24 @@ public final class VictimChoice {
       if (!demand.use().fitsInto(left)) {
         Use least = lacking(demand.use(), left);
         Use reserve = reserve(quota);
-        Chosen chosen =
-            choose(
-                need(
-                    quota,
-                    least,
-                    lacking(demand.use().plus(reserve).plus(reserve), left),
-                    operation));
-        return chosen.enough ? chosen : new Chosen(List.of(), 0, false, chosen.closing);
+        Use most = lacking(demand.use().plus(reserve).plus(reserve), left);
+        Need need = need(quota, least, most, operation);
+        Chosen chosen = choose(need);
+        return chosen.enough || isEnoughWithEmptiedDirectories(chosen, need)
+            ? chosen
+            : new Chosen(List.of(), 0, false, chosen.closing);
       }
     }
     return Chosen.NOT_NEEDED;
+  }
+
+  /** Later rounds of eviction remove the directories that the victims leave empty. */
+  private boolean isEnoughWithEmptiedDirectories(Chosen chosen, Need need) {
+    Stream<Inode> victims = chosen.victims.stream().map(victim -> inodes.get(victim.getInode()));
+    List<Directory> emptied =
+        need.leftovers ? Leftovers.after(inodes, chosen.victims, need.spared) : List.of();
+    return need.least.fitsInto(
+        Stream.concat(victims, emptied.stream()).map(need.gain).reduce(Use.NONE, Use::plus));
   }
 
   /** Whether a quota that the command has used has less left than its reserve. */

@@ -9,9 +9,15 @@ import io.regionfs.metadata.state.records.EvictionRule;
 import io.regionfs.metadata.state.records.Inode;
 import io.regionfs.metadata.state.records.Inodes;
 import io.regionfs.metadata.state.records.Symlink;
+import io.regionfs.proto.Victim;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.IntStream;
 
 /**
@@ -28,10 +34,36 @@ public final class Leftovers {
 
   /** A directory that was never used, or that somebody has configured, is none. */
   public static boolean isEmptied(Inodes inodes, Directory directory) {
-    return directory.isEmpty()
-        && directory.hasHadEntries()
-        && !EvictionRule.hasAttribute(directory)
-        && !inodes.quotas().isLimited(directory.id);
+    return directory.isEmpty() && directory.hasHadEntries() && !isConfigured(inodes, directory);
+  }
+
+  private static boolean isConfigured(Inodes inodes, Directory directory) {
+    return EvictionRule.hasAttribute(directory) || inodes.quotas().isLimited(directory.id);
+  }
+
+  /**
+   * The directories that become leftovers, level by level, once the victims are gone.
+   *
+   * @param spared inodes that stay
+   */
+  public static List<Directory> after(Inodes inodes, List<Victim> victims, List<Long> spared) {
+    Deque<Long> parents = new ArrayDeque<>();
+    victims.forEach(victim -> victim.getNamesList().forEach(name -> parents.add(name.getParent())));
+    Map<Long, Integer> removedNames = new HashMap<>();
+    List<Directory> emptied = new ArrayList<>();
+    while (!parents.isEmpty()) {
+      Directory directory = inodes.directory(parents.remove());
+      if (removedNames.merge(directory.id, 1, Integer::sum) == directory.count()
+          && isCandidate(directory)
+          && !isConfigured(inodes, directory)
+          && !spared.contains(directory.id)
+          && inodes.find(directory.parent) instanceof Directory parent
+          && EvictionRule.of(inodes, parent).evicts(parent, directory)) {
+        emptied.add(directory);
+        parents.add(parent.id);
+      }
+    }
+    return emptied;
   }
 
   /**
