@@ -17,6 +17,8 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** The recipes of the users' pages work as they are printed. */
 @Tag("full")
@@ -37,6 +39,29 @@ class RecipesIT extends SharedCluster {
     makeWhatRecipesAssume(root);
     return allRecipes().stream()
         .map(recipe -> dynamicTest(recipe.heading(), () -> run(recipe, root)));
+  }
+
+  /** As in docs/inference.md, but with quotas that are soon used up. */
+  @ParameterizedTest
+  @CsvSource({"lmcache, none", "llmd, 600"})
+  void aFullKvCacheTakesNewBlocksAndKeepsTheHotOnes(String pattern, String files) throws Exception {
+    Path cache = Files.createDirectory(cluster.mnt(1).resolve(pattern));
+    cluster.shell.run("setfattr", "-n", "user.regionfs.evict", "-v", "lru", cache).succeeded();
+    cluster
+        .exec(1, Shell.REGIONFS, "quota", "set", cache, "--bytes", "16M", "--files", files)
+        .succeeded();
+
+    Path imitation = Shell.TOP.resolve("scripts/bench.d/kv_cache.py");
+    Path onBeta = cluster.mnt(2).resolve(pattern);
+    Shell.Result hits =
+        cluster.shell.run("python3", "-B", imitation, "hits", pattern, 16, 128, cache, onBeta);
+
+    assertThat(Double.parseDouble(hits.succeeded().out().strip())).isGreaterThan(0.95);
+    try (Stream<Path> left = Files.walk(onBeta)) {
+      assertThat(left.filter(Files::isRegularFile).count())
+          .as("of 288 blocks")
+          .isBetween(64L, 128L);
+    }
   }
 
   private static List<ManualScript> allRecipes() throws IOException {
