@@ -20,7 +20,7 @@ import java.util.regex.Pattern;
  * trouble later are named together at the end. Thread-safe.
  */
 final class TroubleLines {
-  private static final String PREFIX = "problem: ";
+  private static final String PREFIX = "trouble: ";
   private static final String BETWEEN_CLAUSES = "; ";
 
   /** A count or size with its unit or noun, but no number within a path or name. */

@@ -106,9 +106,9 @@ class DiskCacheIT {
       assertThat(said[0])
           .containsPattern("40 files with 40.0 MiB on the hosts. disks, \\d+ of them only there")
           .contains("loaded 0 B from its origin")
-          .doesNotContain("problem: ");
+          .doesNotContain("trouble: ");
       assertThat(said[1])
-          .containsOnlyOnce("problem: ")
+          .containsOnlyOnce("trouble: ")
           .contains("small is full", "--disk-cache-size");
     }
   }

@@ -29,7 +29,7 @@ public record Troubles(Deployment deployment) {
   private static final double NEARLY_FULL = 0.95;
 
   private static final String LOST_STORES =
-      "stores into mappings or buffered writes were refused, or may have been lost with a host, in ";
+      "writes through mappings or buffered writes were refused, or may have been lost with a host, in ";
 
   public static boolean isAboutLostStores(Trouble trouble) {
     return trouble.text().startsWith(LOST_STORES);
@@ -187,7 +187,7 @@ public record Troubles(Deployment deployment) {
 
   private Remedy comeback(ClusterNode host, List<ClusterActivity.Host> hosts) {
     return isReplaced(host, hosts)
-        ? Remedy.of("a new node has its name, but not its state directory and its files")
+        ? Remedy.of("a new daemon has its name, but not its state directory and its files")
         : deployment.startHost(host.name());
   }
 
@@ -240,9 +240,9 @@ public record Troubles(Deployment deployment) {
       found.add(
           Trouble.of(
               name,
-              "has " + CountFormat.files(degraded) + " with fewer copies than asked for",
+              "has " + CountFormat.files(degraded) + " with fewer replicas than requested",
               Remedy.of(
-                  "stop no host until the copies are made; if the number stays, no other host has room,"
+                  "stop no host until the replicas are made; if the number stays, no other host has room,"
                       + " or programs have the files open by passthrough")));
     }
   }

@@ -105,7 +105,7 @@ class TroublesTest {
     assertThat(of(List.of(down("a"), up("b")), files(3, AT_A), files(5, AT_A_AND_B)))
         .containsExactly(
             "a: is down: 3 files cannot be read",
-            "b: has 5 files with fewer copies than asked for");
+            "b: has 5 files with fewer replicas than requested");
     assertThat(of(List.of(down("a"), down("b")), files(3, AT_A), files(5, AT_A_AND_B)))
         .containsExactly("a: is down: 8 files cannot be read");
   }
@@ -143,7 +143,7 @@ class TroublesTest {
     List<Host> hosts = List.of(up("a"), up("b", files(4, AT_A_AND_B)));
     assertThat(HurtFiles.suspects(hosts)).containsExactly(new NodeId(2));
     assertThat(of(hosts, files(10, AT_A_AND_B)))
-        .containsExactly("a: has 4 files with fewer copies than asked for");
+        .containsExactly("a: has 4 files with fewer replicas than requested");
     assertThat(hurt(hosts, files(10, AT_A_AND_B)).onlyAt(new NodeId(1))).isEqualTo(4);
     assertThat(hurt(hosts, files(10, AT_A_AND_B)).onlyAt(new NodeId(2))).isZero();
   }
@@ -155,7 +155,8 @@ class TroublesTest {
     HurtFiles files = hurt(hosts, files(3, AT_A), files(10, AT_A_AND_B));
     assertThat(texts(hosts, files, SERVICE))
         .containsExactly(
-            "a: has lost the bytes of 6 files", "b: has 3 files with fewer copies than asked for");
+            "a: has lost the bytes of 6 files",
+            "b: has 3 files with fewer replicas than requested");
     assertThat(files.onlyAt(new NodeId(2))).as("copies without a home").isEqualTo(3);
 
     HurtFiles waiting = hurt(List.of(a, down("b")), files(10, AT_A_AND_B));
@@ -170,7 +171,7 @@ class TroublesTest {
     assertThat(of(List.of(up("a")), created)).isEmpty();
     Host failed = host("a", true, WELL.toBuilder().setUncopiedFiles(1).build());
     assertThat(of(List.of(failed), created))
-        .containsExactly("a: has 1 file with fewer copies than asked for");
+        .containsExactly("a: has 1 file with fewer replicas than requested");
   }
 
   @Test

@@ -60,7 +60,7 @@ class LostMappersIT {
   }
 
   private static boolean hasMarks(ClusterFixture cluster) {
-    return String.valueOf(cluster.status(1).get("trouble")).contains("stores into mappings");
+    return String.valueOf(cluster.status(1).get("trouble")).contains("writes through mappings");
   }
 
   /** The node of another user cannot see which of the fetched files are mapped for writing. */

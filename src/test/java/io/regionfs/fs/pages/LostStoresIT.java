@@ -117,7 +117,7 @@ class LostStoresIT extends SharedCluster {
       }
       Files.delete(directory.resolve("array"));
     }
-    Polling.await("no file is marked", () -> !trouble().contains("stores"));
+    Polling.await("no file is marked", () -> !trouble().contains("through mappings"));
   }
 
   @ParameterizedTest
@@ -131,7 +131,7 @@ class LostStoresIT extends SharedCluster {
     assertThat(save(directory).err()).contains("g: it is missing");
     cluster.shell.run("env", "-C", directory, "sh", "-c", cure).succeeded();
     save(directory).succeeded();
-    Polling.await("no file is marked", () -> !trouble().contains("stores"));
+    Polling.await("no file is marked", () -> !trouble().contains("through mappings"));
   }
 
   @Test
@@ -191,7 +191,7 @@ class LostStoresIT extends SharedCluster {
     Path directory = directoryWithQuota("told");
     Object[] program = storing(directory.resolve("f"), TOO_MANY_PAGES, "msync");
     assertThat(cluster.shell.run(program).succeeded().out()).contains("told");
-    assertThat(trouble()).doesNotContain("stores");
+    assertThat(trouble()).doesNotContain("through mappings");
     save(directory).succeeded();
   }
 
