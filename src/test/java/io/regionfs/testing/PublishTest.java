@@ -63,8 +63,8 @@ class PublishTest {
     assertThat(read(README)).contains("| 6 s | gloo's broadcast: 80 s | the link: 8.59 s |");
     assertThat(read(PAGE)).contains("| 1 | 1 Gbit/s | 5 | 7 |", "| 8 | 1 Gbit/s | 6 | 80 |");
     assertThat(read(PAGE)).as("the other machine").contains("a machine");
-    assertThat(read(PAGE).split("## Checkpoints")[1])
-        .isEqualTo(Files.readString(Path.of(PAGE)).split("## Checkpoints")[1]);
+    String before = Files.readString(Path.of(PAGE));
+    assertThat(read(PAGE)).endsWith(before.substring(before.indexOf("## Checkpoints")));
   }
 
   @Test
