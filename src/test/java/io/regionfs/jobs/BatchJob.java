@@ -74,9 +74,13 @@ final class BatchJob {
     Polling.awaitPassed(() -> assertThat(log()).contains(texts));
   }
 
-  /** Waits until the job has left its hosts, and demands this state. */
   void awaitState(String state) throws IOException, InterruptedException {
-    String ask = "squeue --noheader --states=all --jobs=1 --format=%T";
+    awaitState(1, state);
+  }
+
+  /** Waits until the job has left its hosts, and demands this state. */
+  void awaitState(int job, String state) throws IOException, InterruptedException {
+    String ask = "squeue --noheader --states=all --format=%T --jobs=" + job;
     Polling.awaitPassed(
         () -> assertThat(run(ask)).as("%s", log()).isNotIn("RUNNING", "SIGNALING", "COMPLETING"));
     assertThat(run(ask)).as("%s", log()).isEqualTo(state);

@@ -268,7 +268,8 @@ class SlurmJobIT {
       hosts.on("gpu02", "install -d -o guest " + mount + "; touch " + mount + "/stray").succeeded();
       job.submit();
       job.awaitLog("job 2 resumes from weights", "hides files such as");
-      assertThat(job.log()).doesNotContain("was written in");
+      job.awaitState(2, "COMPLETED");
+      assertThat(job.log()).doesNotContain("was written in", "beneath the mount");
     }
   }
 }

@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -86,6 +87,9 @@ public final class Agent {
   private final ShareEnd shareEnd = new ShareEnd();
   private volatile AgentCall.@Nullable Watchdog watchdog;
 
+  /** Outlives the work directory, which is gone when {@link AgentCall#STRAYS} is asked. */
+  private volatile @Nullable FileTime hidFilesSince;
+
   public Agent(Path workDirectory, Commands commands) {
     work = new WorkDirectory(workDirectory);
     copiers = new CopierThreads(commands);
@@ -140,7 +144,12 @@ public final class Agent {
     answer(AgentCall.WARNED, none -> new AgentCall.Warned(shareEnd.wasWarned()));
     answer(AgentCall.TROUBLES, none -> new AgentCall.Troubles(share().processes().troubles()));
     answer(AgentCall.COUNT, none -> mount().count());
-    perform(AgentCall.REMOVE, none -> share().removeAndAwaitGuards());
+    perform(
+        AgentCall.REMOVE,
+        none -> {
+          hidFilesSince = work.hidesFilesSince();
+          share().removeAndAwaitGuards();
+        });
     answerReplicaCalls();
     answerStagingCalls();
   }
@@ -180,7 +189,7 @@ public final class Agent {
     answer(AgentCall.USERS, none -> new AgentCall.Text(mount().users()));
     answer(AgentCall.WRITERS, none -> new AgentCall.Text(mount().writers()));
     answer(AgentCall.LOST_STORES, none -> new AgentCall.Text(mount().lostStores()));
-    answer(AgentCall.STRAYS, none -> new AgentCall.Text(mount().strays()));
+    answer(AgentCall.STRAYS, none -> new AgentCall.Text(mount().strays(hidFilesSince)));
     perform(AgentCall.FREEZE, none -> share().freeze());
     answer(AgentCall.SELECT, request -> whileMounted(changes::select, request));
     answer(AgentCall.NARROW, request -> whileMounted(copier::narrow, request));

@@ -198,7 +198,7 @@ final class HostProcesses {
   }
 
   /** Starts the node, unless it runs. */
-  AgentCall.Mounted mount(ClusterPlan plan) {
+  AgentCall.Mounted mount(ClusterPlan plan) throws IOException {
     String remark = nodeRuns() ? "" : startNode(plan);
     return new AgentCall.Mounted(entry().map(RunningMounts.Entry::lentBytes).orElse(0L), remark);
   }
@@ -207,7 +207,7 @@ final class HostProcesses {
    * Nobody is there to empty the mount point for a requeued job, or to remove what an earlier job
    * with the same mount point has left in this host's /tmp.
    */
-  private String startNode(ClusterPlan plan) {
+  private String startNode(ClusterPlan plan) throws IOException {
     List<String> command = nodeCommand(plan);
     command.addAll(replicaOptions(plan));
     List<String> remarks = new ArrayList<>();
@@ -217,6 +217,7 @@ final class HostProcesses {
         inJob && (isInTmp || Slurm.restarts() > 0) ? mountPoint.toFile().list() : null;
     if (hidden != null && hidden.length > 0) {
       command.addAll(List.of("-o", "nonempty"));
+      work.noteHiddenFiles();
       remarks.add("the mount hides files such as " + mountPoint.resolve(hidden[0]));
     }
     remarks.add(commands.start(command, DefaultDirectories.makePrivate(work.node()), inJob));

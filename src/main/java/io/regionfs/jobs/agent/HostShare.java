@@ -154,7 +154,7 @@ final class HostShare {
     processes.startReplica(plan);
   }
 
-  AgentCall.Mounted mount(ClusterPlan plan) {
+  AgentCall.Mounted mount(ClusterPlan plan) throws IOException {
     synchronized (this) {
       checkNotEnding();
       starts = true;

@@ -17,6 +17,7 @@ import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.FileTime;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -24,6 +25,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Uses the mount as a program would, to see that it works and what is in it. */
 record MountProbe(Path mountPoint) {
@@ -103,13 +105,22 @@ record MountProbe(Path mountPoint) {
     }
   }
 
-  /** A line for the user; empty: the mount point has a mount, or no files. */
-  String strays() throws IOException {
+  /**
+   * A line for the user; empty: the mount point has a mount, or no files.
+   *
+   * @param since older files were there before the mount, and do not count; null if there were none
+   */
+  String strays(@Nullable FileTime since) throws IOException {
     if (MountTable.now().isRegionFs(mountPoint) || Files.notExists(mountPoint)) {
       return "";
     }
-    try (Stream<Path> entries = Files.list(mountPoint)) {
+    try (Stream<Path> entries =
+        Files.find(
+            mountPoint,
+            Integer.MAX_VALUE,
+            (_, file) -> since == null || file.lastModifiedTime().compareTo(since) > 0)) {
       return entries
+          .filter(entry -> !entry.equals(mountPoint))
           .findFirst()
           .map(
               "files such as %s were written beneath the mount, and are not staged out: move them from there"

@@ -15,12 +15,14 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The private directory with all that a host keeps for a cluster of {@code up}, except the lent
@@ -38,6 +40,7 @@ import java.util.UUID;
  * guard-PID      an agent that stays as a step of a Slurm job
  * restarts-N     how often that job had been requeued when the cluster began; absent: never
  * mount-point    there if an agent has made the mount point, and is to remove it
+ * nonempty       written when the mount began to hide files in the mount point
  * program-SIZE   RegionFS, if it was brought along
  * </pre>
  *
@@ -54,6 +57,7 @@ public record WorkDirectory(Path path) {
   private static final String SPARE = "spare";
   private static final int SPARE_BYTES = 1 << 20;
   private static final String BOOT = "boot";
+  private static final String NONEMPTY = "nonempty";
   private static final Path BOOT_ID = Path.of("/proc/sys/kernel/random/boot_id");
   private static final int OTHERS = 0077;
   private static final int TYPE = 0170000;
@@ -288,6 +292,16 @@ public record WorkDirectory(Path path) {
     return path.resolve("mount-point");
   }
 
+  void noteHiddenFiles() throws IOException {
+    Files.write(path.resolve(NONEMPTY), new byte[0]);
+  }
+
+  /** Null if the mount point was empty. */
+  @Nullable FileTime hidesFilesSince() throws IOException {
+    Path mark = path.resolve(NONEMPTY);
+    return Files.exists(mark) ? Files.getLastModifiedTime(mark) : null;
+  }
+
   /** This user's other work directories on the same host. */
   List<WorkDirectory> siblings() throws IOException {
     if (!Files.isReadable(path.resolveSibling(""))) {
@@ -320,7 +334,7 @@ public record WorkDirectory(Path path) {
     for (Path entry :
         entries(
             "{secret,node,replica,guard-*,restarts-*,"
-                + String.join(",", BOOT, INPUT, MODES, SPARE)
+                + String.join(",", BOOT, INPUT, MODES, NONEMPTY, SPARE)
                 + "}")) {
       delete(entry);
     }
