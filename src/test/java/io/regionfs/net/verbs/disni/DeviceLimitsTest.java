@@ -7,6 +7,8 @@ import io.regionfs.net.verbs.AtomicCapability;
 import io.regionfs.net.verbs.DeviceLimits;
 import io.regionfs.net.verbs.Fabric;
 import io.regionfs.net.verbs.device.MemlockLimit;
+import io.regionfs.net.verbs.soft.SoftDevice;
+import io.regionfs.net.verbs.soft.SoftDeviceOptions;
 import org.junit.jupiter.api.Test;
 
 /** What is made of the limits that a device tells. */
@@ -62,6 +64,8 @@ class DeviceLimitsTest {
 
   @Test
   void memoryInConstantUseIsPinnedUnlessLockedMemoryIsLimited() throws Exception {
+    // Otherwise IbvPd would choose the native provider, for all later tests of this JVM.
+    SoftDevice.install(SoftDeviceOptions.defaults());
     Registrar paging = new Registrar(new IbvPd(null), limits(attributes()), true, true);
     assertThat(paging.resident(new MemlockLimit(Long.MAX_VALUE, false)).onDemand()).isFalse();
     assertThat(paging.resident(new MemlockLimit(8 << 20, true)).onDemand()).isFalse();
