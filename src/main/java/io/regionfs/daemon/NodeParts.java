@@ -8,7 +8,7 @@ import io.regionfs.daemon.state.LentDirectory;
 import io.regionfs.daemon.state.RunningMounts;
 import io.regionfs.fs.RegionFileSystem;
 import io.regionfs.fs.fuse.FuseMount;
-import io.regionfs.memory.homes.RemoteTraffic;
+import io.regionfs.memory.RemoteTraffic;
 import io.regionfs.memory.replication.Replicator;
 import io.regionfs.memory.server.HomeHandler;
 import io.regionfs.memory.store.LentMemory;

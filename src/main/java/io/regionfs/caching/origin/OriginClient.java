@@ -14,7 +14,7 @@ import io.regionfs.base.posix.RawMemory;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.memory.Holes;
 import io.regionfs.memory.OriginReader;
-import io.regionfs.memory.homes.RemoteTraffic;
+import io.regionfs.memory.RemoteTraffic;
 import io.regionfs.metadata.ClusterNode;
 import io.regionfs.metadata.client.MetadataClient;
 import io.regionfs.net.rpc.ErrorReplies;

@@ -18,7 +18,7 @@ import io.regionfs.fs.fuse.FuseMount;
 import io.regionfs.fs.fuse.activity.Latencies;
 import io.regionfs.fs.fuse.activity.RequestCounts;
 import io.regionfs.memory.ByteCounts;
-import io.regionfs.memory.homes.RemoteTraffic;
+import io.regionfs.memory.RemoteTraffic;
 import io.regionfs.memory.store.LentMemory;
 import io.regionfs.memory.store.LentStatus;
 import io.regionfs.metadata.client.Membership;

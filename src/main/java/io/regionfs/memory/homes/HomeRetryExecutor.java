@@ -9,6 +9,7 @@ import io.regionfs.base.model.NodeId;
 import io.regionfs.base.threads.Backoff;
 import io.regionfs.base.threads.Environment;
 import io.regionfs.memory.AttemptGuard;
+import io.regionfs.memory.RemoteTraffic;
 import io.regionfs.metadata.ClusterNode;
 import io.regionfs.metadata.Metadata;
 import io.regionfs.net.rpc.RpcException;

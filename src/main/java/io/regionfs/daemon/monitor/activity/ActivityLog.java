@@ -3,7 +3,7 @@ package io.regionfs.daemon.monitor.activity;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.fs.fuse.activity.Latencies;
-import io.regionfs.memory.homes.RemoteTraffic;
+import io.regionfs.memory.RemoteTraffic;
 import io.regionfs.proto.ActivitySample;
 import io.regionfs.proto.CacheCounts;
 import io.regionfs.proto.Requests;

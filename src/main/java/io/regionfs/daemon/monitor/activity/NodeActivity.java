@@ -15,7 +15,7 @@ import io.regionfs.fs.fuse.activity.BusyFiles;
 import io.regionfs.fs.fuse.activity.MountActivity;
 import io.regionfs.fs.fuse.activity.RecentNames;
 import io.regionfs.fs.fuse.protocol.Opcode;
-import io.regionfs.memory.homes.RemoteTraffic;
+import io.regionfs.memory.RemoteTraffic;
 import io.regionfs.memory.replication.Replicator;
 import io.regionfs.memory.store.BackupReplicas;
 import io.regionfs.memory.store.LentMemory;

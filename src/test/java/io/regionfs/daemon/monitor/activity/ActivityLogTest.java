@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.regionfs.base.model.NodeId;
 import io.regionfs.fs.fuse.activity.RequestCounts;
 import io.regionfs.fs.fuse.protocol.Opcode;
-import io.regionfs.memory.homes.RemoteTraffic.Bytes;
+import io.regionfs.memory.RemoteTraffic.Bytes;
 import io.regionfs.proto.ActivitySample;
 import io.regionfs.proto.CacheCounts;
 import io.regionfs.proto.Transfers;

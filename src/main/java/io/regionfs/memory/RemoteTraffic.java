@@ -1,7 +1,6 @@
-package io.regionfs.memory.homes;
+package io.regionfs.memory;
 
 import io.regionfs.base.model.NodeId;
-import io.regionfs.memory.ByteCounts;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;
