@@ -135,7 +135,7 @@ public final class RegionCommand implements Callable<Integer> {
 
   private static String explain(String health) {
     return switch (health) {
-      case "degraded" -> "degraded: it has fewer replicas than asked for";
+      case "degraded" -> "degraded: it has fewer replicas than requested";
       case "away" -> "away: it cannot be read until a host is back";
       case "lost" ->
           "lost: no host has the bytes of a part; remove it, and restore it from a backup";

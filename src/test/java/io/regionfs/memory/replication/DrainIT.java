@@ -116,11 +116,11 @@ class DrainIT extends SharedCluster {
       cluster.regionfs("move", "--to", host, two).succeeded();
     }
     cluster.exec(3, "setfattr", "-n", "user.regionfs.replicas", "-v", 2, two).succeeded();
-    assertThat(cluster.regionfs("region", two).out()).contains("host-1; asked for");
+    assertThat(cluster.regionfs("region", two).out()).contains("host-1; 2 requested");
 
     assertThat(drain().err()).contains("1 replica stays");
 
-    assertThat(cluster.regionfs("region", two).out()).contains("host-3; asked for");
+    assertThat(cluster.regionfs("region", two).out()).contains("host-3; 2 requested");
     assertThat(cluster.counter(1, "regions", "own")).isZero();
     cluster.regionfs("check", cluster.mnt(3)).succeeded();
     assertThat(two).hasContent("two");
@@ -159,7 +159,7 @@ class DrainIT extends SharedCluster {
       cluster.cluster("heal", 1).succeeded();
     }
 
-    assertThat(cluster.regionfs("region", file).out()).contains("host-3; asked for");
+    assertThat(cluster.regionfs("region", file).out()).contains("host-3; 2 requested");
     await("nothing is left", () -> held(1) == 0);
     cluster.regionfs("check", file).succeeded();
   }
