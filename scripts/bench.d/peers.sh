@@ -87,8 +87,8 @@ start_glusterfs_uncached() {
 moosefs_has_room() { [ "$(stat -f -c %a "$data/moosefs-1")" -gt 0 ]; }
 
 start_moosefs() {
-  local i master state=$data/moosefs common=('WORKING_USER = root' 'WORKING_GROUP = root')
-  master=$("$here/cluster" address "$moosefs_master")
+  local i master=$address state=$data/moosefs common=('WORKING_USER = root' 'WORKING_GROUP = root')
+  [ "$moosefs_master" = 1 ] || master=$("$here/cluster" address "$moosefs_master")
   mkdir -p "$state/master"
   printf 'MFSM NEW' >"$state/master/metadata.mfs"
   echo '* / rw,alldirs,admin,maproot=0:0' >"$state/exports"
