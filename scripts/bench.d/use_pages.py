@@ -33,8 +33,8 @@ def weights(figures: Figures) -> list[str]:
     fast, slow = figures["uses_weights_user_6.8"], figures["scaling_broadcast"]
     note = (
         "A trainer [publishes](python.md#publishing-weights) 1 GiB of weights. The figures are the seconds until all receivers "
-        "have mapped all pages. The baseline is `torch.distributed.broadcast` with gloo. RegionFS scales with the number of "
-        "hosts because they pass the file on to each other.")
+        "have mapped all pages. The baseline is `torch.distributed.broadcast` with gloo. RegionFS's receivers pass the file on to "
+        "each other. With eight receivers, nine hosts share the machine's CPUs.")
     return ["## Sending model weights", note, table(["Receivers", "Links", "RegionFS", "gloo", "Limit"], [
         ["1", "unlimited", number(fast["regionfs_s"]), number(fast["gloo_s"]),
          f"{number(fast['tmpfs_s'])}, a TCP copy into `/dev/shm`"],
@@ -72,7 +72,8 @@ def kv_cache(figures: Figures) -> list[str]:
 
     note = (
         "Our own program imitates the file calls of LMCache and llm-d on three hosts with 100 µs of latency, as in "
-        "[the recipe](inference.md). Neither of them was run. The figures are for all hosts together. "
+        "[the recipe](inference.md). Neither of them was run. LMCache's blocks have 32 MiB, and llm-d's have 2 MiB. "
+        "Half of the checks find no block. The figures are for all hosts together. "
         "Only RegionFS evicts blocks meanwhile: the other two have room for all.")
     return ["## A shared KV cache", note, table(["Pattern", "Step", "RegionFS", "MooseFS", "`/dev/shm`"], [
         [name, label, *(rate(f"kv_{pattern}_{step}", way) for way in ("regionfs", "moosefs", "tmpfs"))]
