@@ -94,9 +94,10 @@ def jobs_lines(figures: Figures) -> list[Headline]:
 
 
 def append_line(figures: Figures) -> Headline:
-    row = program_seconds(figures, "append")
+    row = program_seconds(figures, "append_sync")
     time, peer = fastest_peer(row)
-    return Headline("Append 20,000 lines to another host's log", f"{number(row[USER])} s", f"{peer}: {number(time)} s")
+    return Headline(
+        "Append 5,000 lines to another host's log, with `O_SYNC`", f"{number(row[USER])} s", f"{peer}: {number(time)} s")
 
 
 def queue_line(figures: Figures) -> Headline:

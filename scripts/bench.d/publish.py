@@ -85,9 +85,10 @@ def set_up(runs: Runs) -> str:
     spreads = [
         value for figures in runs.values() for row in figures.values() for key, value in row.items() if key.endswith("_spread")]
     return (
-        f"All figures are for RegionFS {origins[0]['release']}, on one virtual machine with {machines}. "
+        f"All figures are for RegionFS {origins[0]['release']}. Each table comes from one virtual machine with {machines}. "
         "The hosts are network namespaces that share these CPUs, and use TCP instead of an RDMA card. "
-        "So compare the columns with each other, and expect other figures on your hardware.\n\n"
+        "The machine's speed varies between tables, so compare the columns of one table, and expect other figures on your "
+        "hardware.\n\n"
         "Unless a table says otherwise, an ordinary user mounts RegionFS with the kernel features of Linux 6.8, and each figure "
         "is the median of three rounds. The slowest and the fastest round typically differ by "
         f"{statistics.median(spreads):.0%} of the median, so a smaller difference between two figures means little.")
@@ -104,9 +105,10 @@ def performance(runs: Runs, figures: Figures) -> str:
 def headlines(figures: Figures) -> str:
     return table(["Without root", "RegionFS", "Baseline", "Physical limit"], [
         transfer_pages.transfer_line(figures, "Read another host's file", "read_1m"),
-        transfer_pages.transfer_line(figures, "Write another host's file", "write_1m"),
+        transfer_pages.transfer_line(figures, "Overwrite another host's file", "write_1m"),
         use_pages.checkpoint_line(figures),
         use_pages.broadcast_line(figures),
+        training_page.line(figures, "A short training job on 4 hosts, with a file server of 50 Mbit/s", "50"),
         use_pages.dataset_line(figures),
         transfer_pages.files_line(figures, "4 hosts create small files in one directory", "mdtest_hard", "create")])
 
@@ -117,7 +119,7 @@ def losses(figures: Figures) -> str:
         transfer_pages.files_line(figures, "4 hosts remove each other's files from one directory", "mdtest_hard", "remove"),
         program_pages.append_line(figures),
         program_pages.queue_line(figures),
-        training_page.fast_server_line(figures),
+        training_page.line(figures, "A short training job whose file server keeps up", "unlimited"),
         use_pages.one_receiver_line(figures),
         use_pages.persist_line(figures)]
     return table(["Workload", "RegionFS", "Baseline"], lines)

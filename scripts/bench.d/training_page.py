@@ -29,9 +29,9 @@ def section(figures: Figures) -> list[str]:
         for link, rate in TRAINING_LINKS.items() for way, label in TRAINING_WAYS.items()]), *lost_pages(figures)]
 
 
-def fast_server_line(figures: Figures) -> Headline:
-    ours, direct = (number(figures[f"training_small_unlimited_{way}"]["s"]) for way in ("regionfs", "direct"))
-    return Headline("A short training job whose file server keeps up", f"{ours} s", f"directly on the server: {direct} s")
+def line(figures: Figures, workload: str, link: str) -> Headline:
+    ours, direct = (number(figures[f"training_small_{link}_{way}"]["s"]) for way in ("regionfs", "direct"))
+    return Headline(workload, f"{ours} s", f"directly on the server: {direct} s")
 
 
 def picture(figures: Figures) -> str:
