@@ -103,7 +103,7 @@ def performance(runs: Runs, figures: Figures) -> str:
 
 
 def headlines(figures: Figures) -> str:
-    return table(["Without root", "RegionFS", "Baseline", "Physical limit"], [
+    return table(["Workload, without root", "RegionFS", "Baseline", "Physical limit"], [
         transfer_pages.transfer_line(figures, "Read another host's file", "read_1m"),
         transfer_pages.transfer_line(figures, "Overwrite another host's file", "write_1m"),
         use_pages.checkpoint_line(figures),

@@ -102,7 +102,9 @@ def checkpoint_line(figures: Figures) -> Headline:
 
 
 def dataset_line(figures: Figures) -> Headline:
-    return rate_line("Read another host's files of 110 KB, first epoch", rates(figures, "sealed_epoch", SAMPLES), "files/s")
+    epochs = zip(rates(figures, "sealed_epoch", SAMPLES), rates(figures, "sealed_epoch_again", SAMPLES))
+    workload = "One program reads another host's files of 110 KB: first and second epoch"
+    return rate_line(workload, [" and ".join(cells) for cells in epochs], "files/s")
 
 
 def persist_line(figures: Figures) -> Headline:
