@@ -33,8 +33,8 @@ def weights(figures: Figures) -> list[str]:
     fast, slow = figures["uses_weights_user_6.8"], figures["scaling_broadcast"]
     note = (
         "A trainer [publishes](python.md#publishing-weights) 1 GiB of weights. The figures are the seconds until all receivers "
-        "have mapped all pages. The baseline is `torch.distributed.broadcast` with gloo. RegionFS's receivers pass the file on to "
-        "each other. With eight receivers, nine hosts share the machine's CPUs.")
+        "have mapped all pages. The baseline is `torch.distributed.broadcast` with gloo. RegionFS's receivers pass the file "
+        "on to each other. With eight receivers, nine hosts share the machine's CPUs.")
     return ["## Sending model weights", note, table(["Receivers", "Links", "RegionFS", "gloo", "Limit"], [
         ["1", "unlimited", number(fast["regionfs_s"]), number(fast["gloo_s"]),
          f"{number(fast['tmpfs_s'])}, a TCP copy into `/dev/shm`"],

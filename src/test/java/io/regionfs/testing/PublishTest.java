@@ -85,7 +85,7 @@ class PublishTest {
         .contains("| work queue by `rename` | 1 | 2 (GlusterFS) |")
         .contains("| appends to one log | 1 | 4 (MooseFS) |")
         .contains("| checkpoint of 64 MiB | 1 | 5 (MooseFS) |")
-        .contains("it has 2.4× the speed of the baseline on two hosts");
+        .contains("it has 2.3× the speed of the baseline on two hosts");
     assertThat(read(README)).contains("| 10 s | GlusterFS or MooseFS: 25 s |");
   }
 
